@@ -8,6 +8,7 @@
 #include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
 #include "protocol/cluster/superseded.h"
+#include "protocol/mount/change_forwarder.h"
 #include "protocol/s3/access_key.h"
 #include "protocol/s3/status.h"
 
@@ -284,8 +285,12 @@ Result<Void> VolfileFollower::switch_to(const GraphSpec& spec) {
 Result<Void> VolfileFollower::move_to(Graph& next) {
   TRY_VOID(wait_for_bricks());
   await_new_bricks(graph_->spec(), next);
-  TRY_VOID(look_up_root(next));
-  return hooks_.move_files(next);
+  const auto move = [&]() -> Result<Void> {
+    TRY_VOID(look_up_root(next));  // it can recall a write delegation, and so wait for the log
+    return hooks_.move_files(next);
+  };
+  if (!generation_of(graph_->spec()).is_superseded_by(generation_of(next.spec()))) return move();
+  return forward_changes_during(*graph_, next, move);
 }
 
 }  // namespace ashlar

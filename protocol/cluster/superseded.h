@@ -3,8 +3,7 @@
 
 #include <string_view>
 
-#include "core/call.h"
-#include "protocol/fops/credential_flags.h"
+#include "core/keys.h"
 
 namespace ashlar::generation {
 
@@ -13,17 +12,8 @@ inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
 /// The option of protocol/client that it sets after a failed switch, for each brick that has left.
 inline constexpr std::string_view has_left_option = "ashlar.has-left";
 
-/// The call for a lookup that confirms damage before its repair. To an outdated graph, the range of
-/// a new brick or a linkto file that points there looks like damage, so it fails the lookup.
-/// Only a creation goes on, because the file's data would otherwise be lost.
-inline Call before_repair(Call call) {
-  call.time_flags &= ~repeats_change_flag;
-  return call;
-}
-
-/// The call with which a cluster translator examines its bricks, as root, on behalf of `caller`.
-inline Call own_call_for(const Call& caller) {
-  return {.pid = caller.pid, .time_flags = caller.time_flags & repeat_flags};
-}
+/// In the reply to a RENEW: the number under which the brick keeps the sender's delegations. In a
+/// RENEW: the sender is that holder's next graph, whose fops need not wait for those delegations.
+inline constexpr KeyName holder_key{"ashlar.delegation.holder"};
 
 }  // namespace ashlar::generation

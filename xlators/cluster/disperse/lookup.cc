@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <map>
 
-#include "protocol/cluster/superseded.h"
 #include "protocol/cluster/uncacheable.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/gfid2path.h"
@@ -192,7 +191,7 @@ Result<ChildSet> Disperse::good_children(const Call& caller, const InodePtr& ino
   if (const InodeState& state = good_bricks_.state(*inode); good_bricks_.is_known(state))
     return state.up_to_date;
   const std::uint64_t asked_at = good_bricks_.epoch();
-  Call own = generation::own_call_for(caller);
+  Call own{.pid = caller.pid};
   const Answers<Lookup> answers = send_lookup(own, Lookup{.loc = Loc::of(inode)});
   const Known known = learn(*inode, answers, succeeded(answers), asked_at);
   if (!known.up_to_date.empty() && asked_at == good_bricks_.epoch()) return known.up_to_date;

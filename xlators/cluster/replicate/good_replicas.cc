@@ -5,7 +5,6 @@
 
 #include "core/process.h"
 #include "core/reached.h"
-#include "protocol/cluster/superseded.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
@@ -184,7 +183,7 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
                                          const Dict& more) {
   const InodePtr keep = inode;
   const std::uint64_t asked_at = epoch();
-  Call call = generation::own_call_for(caller);
+  Call call{.pid = caller.pid};
   Lookup op{.loc = Loc::of(inode), .xdata = more};
   request(op.xdata);
   // An unlinked file may still be open.
@@ -256,7 +255,7 @@ bool GoodReplicas::is_gone(const Call& caller, const InodePtr& inode) {
   constexpr int looks_max = 10;
   constexpr Nanos pause = std::chrono::milliseconds(20);
   const InodePtr keep = inode;
-  Call call = generation::own_call_for(caller);
+  Call call{.pid = caller.pid};
   Lookup op{.loc = Loc::of(inode)};
   op.xdata.set_int(keys::unlinked_lookup, 1);
   for (int look = 0; look < looks_max; ++look) {

@@ -16,6 +16,7 @@
 #include "lease_file.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/superseded.h"
 #include "protocol/listing_keys.h"
 #include "table.h"
 #include "xattr_replies.h"
@@ -86,7 +87,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
       recall_from_sender(sender, touched);
     const std::uint64_t own_changes = own_changes_;
     Result<typename F::Reply> reply = pass(call, op, sender);
-    if (changes) table_.record_progress(sender);
+    if (changes && call.client) record_progress(*call.client);
     if (own_changes != own_changes_) wait_for_outdated(sender);
     return reply;
   }
@@ -120,10 +121,12 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
  private:
   struct Identity final : Slot {
     HolderId id = 0;
+    HolderId predecessor = 0;  ///< The holder whose log this client sends.
     bool wants_reports = false;
   };
 
   HolderId identify(const Call& call);
+  void record_progress(Client& client);
   Result<Void> admit(HolderId sender, const Touched& touched, bool changes);
   void wait_for_outdated(HolderId sender);
   void recall_from_sender(HolderId sender, const Touched& touched);
@@ -170,6 +173,12 @@ HolderId BrickDelegations::identify(const Call& call) {
   leases_.connected(id);
   if (Holder* holder = table_.find(id)) holder->client = call.client;
   return id;
+}
+
+void BrickDelegations::record_progress(Client& client) {
+  if (const auto* identity = client.slots().get<Identity>(index()))
+    for (const HolderId holder : {identity->id, identity->predecessor})
+      table_.record_progress(holder);
 }
 
 /// Waits until no other client's delegation is in the way. The brick's own requests only flag
@@ -271,6 +280,12 @@ Result<typename F::Reply> BrickDelegations::pass(Call& call, F& op, HolderId sen
 
 Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request) {
   const HolderId sender = identify(call);
+  if (const auto named = request.get_int(generation::holder_key)) {
+    const auto predecessor = static_cast<HolderId>(*named);
+    call.client->slots().get_or_make<Identity>(index()).predecessor = predecessor;
+    table_.set_successor(predecessor, sender);
+    return Ipc::Reply{};
+  }
   if (request.contains(last_key)) {
     table_.remove_holder(sender);
     TRY_VOID(leases_.forget(sender));
@@ -293,6 +308,7 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
   Ipc::Reply reply;
   reply.xdata.set_int(granted_key, 1);
   reply.xdata.set_int(attached::accepted_key, 1);
+  reply.xdata.set_int(generation::holder_key, static_cast<std::int64_t>(sender));
   if (!holder.recalled.empty())
     reply.xdata.set_bytes(ids_key, encode_ids({holder.recalled.begin(), holder.recalled.end()}));
   return reply;

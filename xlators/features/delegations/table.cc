@@ -89,6 +89,11 @@ void Table::disconnect(Holder& holder) {
   ended_.notify_all();
 }
 
+void Table::set_successor(HolderId holder, HolderId successor) {
+  if (Holder* known = find(holder)) known->successor = successor;
+  ended_.notify_all();
+}
+
 void Table::record_progress(HolderId holder) {
   if (Holder* known = write_count_ > 0 ? find(holder) : nullptr) known->changed_at = lane_.now();
 }
@@ -315,7 +320,8 @@ bool Table::holds_for_writing(HolderId holder, Key key) const {
 /// a delegation ends, so this does not visit all members each time.
 Nanos Table::recall_members(Coverage& coverage, HolderId sender, bool is_change) {
   const auto conflicts = [&](const Delegation& other) {
-    return other.holder->id != sender && (is_change || other.is_write);
+    return other.holder->id != sender && other.holder->successor != sender &&
+           (is_change || other.is_write);
   };
   for (auto at = coverage.unrecalled.begin(); at != coverage.unrecalled.end();) {
     Delegation& other = *coverage.members.at(*at++);

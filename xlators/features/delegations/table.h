@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <unordered_map>
 #include <utility>
@@ -48,7 +49,8 @@ struct Delegation {
 
 struct Holder {
   HolderId id = 0;
-  ClientPtr client;  ///< Null while it is not connected.
+  ClientPtr client;                   ///< Null while it is not connected.
+  std::optional<HolderId> successor;  ///< The next graph of the client, which sends its log.
   Nanos lease_end{0};
   Nanos changed_at{0};  ///< When the brick last completed a change for it.
   std::map<Id, Delegation> delegations;
@@ -88,6 +90,8 @@ class Table {
   void remove_holder(HolderId holder);
   /// From now on the holder's write delegations end with its lease.
   void disconnect(Holder& holder);
+  /// From now on the fops of `successor` do not conflict with the holder's delegations.
+  void set_successor(HolderId holder, HolderId successor);
   /// Records that the holder has made a change, and so may still be sending its log.
   void record_progress(HolderId holder);
 

@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/superseded.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -37,10 +36,8 @@ std::size_t add_hidden_part(const FullRecord& record, Dict& xattrs) {
 
 }  // namespace
 
-Call Bin::own_call(const Call& caller) const {
-  return caller_flags::for_housekeeping({.pid = pid_,
-                                         .time_flags = caller.time_flags & generation::repeat_flags,
-                                         .time = owner_.lane().wall_time()});
+Call Bin::own_call() const {
+  return caller_flags::for_housekeeping({.pid = pid_, .time = owner_.lane().wall_time()});
 }
 
 /// The volume's create masks and forced modes also apply to the bin's objects.
@@ -89,7 +86,7 @@ Result<InodePtr> Bin::make_directory(Call call, const Loc& name, std::uint32_t m
 }
 
 Result<InodePtr> Bin::user_directory(const Call& user) {
-  Call call = own_call(user);
+  Call call = own_call();
   TRY(const InodePtr root, make_directory(call, Loc::of(owner_.inodes().root(), root_name), 0755));
   call.uid = user.uid;
   call.gid = user.gid;
@@ -107,7 +104,7 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
   const std::lock_guard lock(making_);
   if (InodePtr directory = cached()) return directory;
   TRY(const InodePtr parent, user_directory(caller));
-  Call call = own_call(caller);
+  Call call = own_call();
   call.uid = caller.uid;
   call.gid = caller.gid;
   Result<InodePtr> made = fail(Errno::notconn);
@@ -120,10 +117,10 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
 }
 
 /// A record belongs to root, so that the user can read it but not change it.
-Result<Void> Bin::make_record(const Call& caller, const Loc& name, const FullRecord& record) {
+Result<Void> Bin::make_record(const Loc& name, const FullRecord& record) {
   constexpr std::size_t xattr_bytes_max = 2000;  // ext4 has 4 KiB for all xattrs of a file
   constexpr std::uint32_t mode = 0444;
-  const FileClient own = FileClient::below(owner_, own_call(caller));
+  const FileClient own = files();
   Dict xdata;
   xdata.set_gfid(keys::gfid_req, owner_.lane().new_gfid());
   const std::string bytes = record.open.encode();
@@ -148,7 +145,7 @@ Result<Loc> Bin::add_record(const Call& caller, const Entry& entry, const FullRe
     TRY(InodePtr directory, current_directory(caller));
     Loc name = Loc::of(std::move(directory), entry.text());
     set_salt(name.name, attempt);
-    const Result<Void> made = make_record(caller, name, record);
+    const Result<Void> made = make_record(name, record);
     if (made) return name;
     if (is_gone(made.error())) forget(caller);
     if (attempt == name_attempts || !(is_gone(made.error()) || made.error() == Errno::notconn))

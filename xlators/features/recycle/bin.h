@@ -43,7 +43,7 @@ class Bin {
   /// Removes a name from the bin.
   Result<Void> remove(const Loc& name, Dict xdata = {});
 
-  Call own_call(const Call& caller = {}) const;
+  Call own_call() const;
   FileClient files() const { return FileClient::below(owner_, own_call()); }
 
  private:
@@ -52,7 +52,7 @@ class Bin {
     InodePtr directory;
   };
   Result<InodePtr> make_directory(Call call, const Loc& name, std::uint32_t mode);
-  Result<Void> make_record(const Call& caller, const Loc& name, const FullRecord& record);
+  Result<Void> make_record(const Loc& name, const FullRecord& record);
   Result<Void> set_mode(const Iatt& stat, std::uint32_t mode);
 
   Xlator& owner_;

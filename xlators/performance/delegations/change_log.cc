@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 
 namespace ashlar::delegation {
@@ -49,6 +50,7 @@ void ChangeLog::wait_for_room() {
 }
 
 void ChangeLog::append(Record record) {
+  invariant(!successor_.has_taken_over(), "a graph that shares its delegations logs no change");
   record.call.deadline = never;
   record.call.time_flags |= tracked_flag;
   Entry entry{.record = std::move(record), .position = ++last_};
@@ -150,10 +152,16 @@ void ChangeLog::start_ready() {
 
 /// All records share one timeout, so that a volume that stays down does not cost it once for each.
 /// EIO can mean that heal has not yet caught up with a failure, so it is retried a few times too.
-Result<Void> ChangeLog::replay_until_connected(const Record& record) {
+Result<Void> ChangeLog::replay_until_connected(const Entry& entry) {
+  const Record& record = entry.record;
   int io_retries = io_retries_max;
-  for (bool is_repeated = false;; is_repeated = true) {
-    Result<Void> outcome = replay(self_, record, is_repeated);
+  // The bricks themselves evaluate the conditions of all other records.
+  bool is_late = entry.position <= last_late_ && std::holds_alternative<Setattr>(record.op);
+  for (;; is_late = true) {
+    const bool is_forwarded = successor_.has_taken_over();
+    Result<Void> outcome =
+        is_forwarded ? successor_.replay(record) : replay(self_, record, is_late);
+    if (!outcome && !is_forwarded && successor_.take_over()) continue;
     if (!outcome && outcome.error() == Errno::io && io_retries-- > 0) {
       if (this_fiber::sleep_for(retry_interval) == Wake::canceled) return outcome;
       continue;
@@ -174,7 +182,7 @@ void ChangeLog::run(Entries::iterator entry) {
   Result<Void> outcome = Void{};
   const auto send = [&] {
     if (entry->canceled_by == Errno::ok) {
-      outcome = replay_until_connected(entry->record);
+      outcome = replay_until_connected(*entry);
       return;
     }
     reached("delegations: a logged change is dropped because an earlier one has failed");

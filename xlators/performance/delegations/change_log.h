@@ -10,6 +10,7 @@
 #include "core/xlator.h"
 #include "protocol/mount/failed_changes.h"
 #include "record.h"
+#include "successor.h"
 
 namespace ashlar::delegation {
 
@@ -27,8 +28,12 @@ class ChangeLog {
   };
   using Position = std::uint64_t;
 
-  ChangeLog(Xlator& self, Nursery& nursery, Activity& activity)
-      : self_(self), nursery_(nursery), log_(self.name()), activity_(activity) {}
+  ChangeLog(Xlator& self, Nursery& nursery, Activity& activity, Successor& successor)
+      : self_(self),
+        nursery_(nursery),
+        log_(self.name()),
+        activity_(activity),
+        successor_(successor) {}
   void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
 
   /// Suspends while the log is full.
@@ -44,6 +49,9 @@ class ChangeLog {
   /// Returns false, and changes nothing, if the rename needs a record of its own.
   /// stat  the file's attributes after the rename
   bool rename_new_file(const Iatt& stat, const Loc& name, FileTime time);
+
+  /// Other clients may get ahead of the present records.
+  void record_lost_lease() { last_late_ = last_; }
 
   Position end() const { return last_; }
   /// Waits until all records up to this one have succeeded or failed. Suspends.
@@ -93,7 +101,7 @@ class ChangeLog {
   void close_record(const Gfid& file);
   void start_ready();
   void run(Entries::iterator entry);
-  Result<Void> replay_until_connected(const Record& record);
+  Result<Void> replay_until_connected(const Entry& entry);
   void report(const Record& record, const Error& error);
   void tick();
 
@@ -101,11 +109,13 @@ class ChangeLog {
   Nursery& nursery_;
   const Log log_;
   Activity& activity_;
+  Successor& successor_;
   Hooks hooks_;
   Entries entries_;
   std::unordered_map<Gfid, Entry*, GfidHash> open_;
   NewestFile newest_;
   Position last_ = 0;
+  Position last_late_ = 0;  ///< The records up to here have lost their lease.
   std::size_t running_ = 0, bytes_ = 0;
   bool has_timer_ = false;
   Nanos disconnected_at_ = never;

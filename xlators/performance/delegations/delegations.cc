@@ -20,6 +20,7 @@
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/uncacheable.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/mount/change_forwarder.h"
 #include "protocol/mount/unwritten.h"
 #include "requested_xattrs.h"
 
@@ -58,7 +59,7 @@ bool is_plain(const Call& call, const F& op) {
 
 }  // namespace
 
-class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
+class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public ChangeForwarder {
  public:
   struct Options {
     std::string mode = "read";
@@ -111,6 +112,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
     if (children().size() > 1) return directories_.leases().set_spare_bricks(first_spare_bricks_);
     return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
   }
+  void set_successor(Xlator* next) override { successor_.set(next); }
   void catch_up() override {
     const Shield shield;
     (void)changes_.drain(changes_.end());  // it fails only if it is canceled
@@ -156,7 +158,11 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations> {
 
   const std::string first_spare_bricks_;
   Cache cache_;
-  ChangeLog changes_{*this, nursery_, cache_.activity};
+  Successor successor_{[this](Graph& next) {
+    directories_.set_mode(Mode::off);
+    directories_.leases().share_with(next);
+  }};
+  ChangeLog changes_{*this, nursery_, cache_.activity, successor_};
   Fetcher fetcher_{*this, cache_, changes_};
   DeferredOpens opens_{*this, nursery_, changes_};
   Directories directories_{*this, nursery_, cache_, fetcher_, opens_, changes_};
@@ -175,6 +181,10 @@ Result<typename F::Reply> ClientDelegations::send(Call& call, F& op) {
   TRY_VOID(FollowsWholeLog<F> ? changes_.drain(changes_.end()) : changes_.wait_for(touched_by(op)));
   if constexpr (AnyOf<F, Fsync, Fsyncdir>)
     if (op.fd) TRY_VOID(changes_.take_error(*op.fd->inode()));
+  // The translators above may have acknowledged further changes of a new file.
+  if constexpr (AnyOf<F, Write, Setattr, Fsetattr, Fsync>)
+    if (const Inode* file = target_inode(op); file && successor_.has_created(file->gfid()))
+      return successor_.send(call, op);
   if constexpr (std::same_as<F, CopyFileRange>) {
     CopyFileRange below = op;
     TRY(below.from, opens_.real(op.from));

@@ -30,7 +30,11 @@ Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& 
       changes_(changes),
       leases_(self, nursery,
               {.recalled = [this](Id id, bool is_contended) { return recalled(id, is_contended); },
-               .lost = [this] { drop_all(); }}) {
+               .lost =
+                   [this] {
+                     changes_.record_lost_lease();
+                     drop_all();
+                   }}) {
   changes_.set_hooks({.busy = [this] { leases_.keep_alive(); },
                       .idle = [this] { forget_predicted_sizes(); },
                       .failed = [this] { drop_all(); }});

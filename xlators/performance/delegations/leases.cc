@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/graph.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/grant_report.h"
+#include "protocol/cluster/superseded.h"
 
 namespace ashlar::delegation {
 namespace {
@@ -124,6 +126,7 @@ void Leases::renew(Brick& brick) {
       brick.retry_at = is_unsupported ? never : lane_.now() + seconds(1);
     return;
   }
+  brick.holder = reply->xdata.get_int(generation::holder_key);
   const std::vector<Id> recalled = ids_in(reply->xdata);
   brick.has_recalls = !recalled.empty();
   for (const Id id : recalled)
@@ -191,6 +194,18 @@ void Leases::give_back(Id id) {
     brick.returned.push_back(id);
     if (brick.has_recalls || brick.returned.size() >= returned_max) start_renewal(brick);
   }
+}
+
+void Leases::share_with(Graph& next) {
+  // If a request fails, the next graph waits until that brick revokes the delegations.
+  parallel(bricks_, [&](const Brick& brick) {
+    Xlator* const same = next.find(brick.xlator->name());
+    if (same == nullptr || !brick.holder) return true;
+    Call call{.deadline = lane_.now() + lease_time};
+    Ipc request{.op = renew_op};
+    request.xdata.set_int(generation::holder_key, *brick.holder);
+    return same->fop(call, request).has_value();
+  });
 }
 
 void Leases::end() {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -63,6 +64,9 @@ class Leases {
   bool is_refused(Id id) const;
   /// Returns a delegation: at once to bricks that wait for one, and otherwise with the next RENEW.
   void give_back(Id id);
+  /// Has the bricks admit the fops of `next` under this graph's delegations, which keep other
+  /// clients waiting until the log is drained. Suspends.
+  void share_with(Graph& next);
   /// Returns everything, for good. Suspends for at most a second.
   void end();
 
@@ -79,6 +83,7 @@ class Leases {
     Nanos sent_at = Nanos::min(), valid_until = Nanos::min(), retry_at = Nanos::min();
     Id last_id = 0;  ///< The brick was not asked for any later delegation.
     std::vector<Id> returned;
+    std::optional<std::int64_t> holder;  ///< See generation::holder_key.
   };
 
   /// What the bricks have answered to an attached ACQUIRE. A brick may get it more than once.

@@ -213,7 +213,8 @@ LocalChanges::Answer<Rename> LocalChanges::apply(const Call& call, const Rename&
   const Iatt stat = file->stat;
   if (!replaced.is_null() || !log_.rename_new_file(stat, op.to, call.time)) {
     reached("delegations: a rename is logged");
-    log_.append({.call = call, .op = move, .object = stat.gfid, .replaced = replaced});
+    log_.append(
+        {.call = call, .op = move, .object = stat.gfid, .replaced = replaced, .attributes = stat});
   }
   cache_.move_name(*directory, op.from.name, op.to.name);
   const ParentReply change = change_parent(call, op.from, 0);
@@ -247,7 +248,7 @@ LocalChanges::Answer<Setattr> LocalChanges::apply(const Call& call, const Setatt
   } else {
     Setattr change{.loc = Loc::of(op.loc.inode), .stbuf = op.stbuf, .valid = op.valid};
     directories_.add_agreement(gfid, change.xdata);
-    log_.append({.call = call, .op = change, .object = gfid});
+    log_.append({.call = call, .op = change, .object = gfid, .attributes = object->stat});
   }
   return reply;
 }

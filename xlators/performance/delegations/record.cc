@@ -4,11 +4,11 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/superseded.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
@@ -16,22 +16,36 @@
 namespace ashlar::delegation {
 namespace {
 
-/// Whether the name leads to the record's object. Suspends.
-Result<bool> is_in_place(Xlator& self, const Record& record, const Loc& name,
-                         std::uint32_t flags = 0) {
-  Call call = caller_flags::for_housekeeping({.time_flags = flags});
-  Lookup look{.loc = Loc::of(name.parent, name.name)};
-  const Result<Lookup::Reply> found = self.next(call, look);
-  if (found) return found->stat.gfid == record.object;
-  if (found.error() == Errno::noent) return false;
-  return std::unexpected(found.error());
+Result<Iatt> stored_attributes(Xlator& self, Loc loc) {
+  Call call = caller_flags::for_housekeeping({});
+  Lookup look{.loc = std::move(loc)};
+  TRY(const Lookup::Reply found, self.next(call, look));
+  return found.stat;
+}
+
+/// Returns the attributes of the record's object if the name leads to it. Suspends.
+Result<std::optional<Iatt>> find_object(Xlator& self, const Record& record, const Loc& name) {
+  const Result<Iatt> found = stored_attributes(self, Loc::of(name.parent, name.name));
+  if (!found && found.error() != Errno::noent) return std::unexpected(found.error());
+  return found && found->gfid == record.object ? std::optional(*found) : std::nullopt;
+}
+
+/// The bricks take the ctime from the records, so a later one comes from another client.
+Result<Void> check_unchanged(const Xlator& self, const Record& record, const Iatt& stored) {
+  if (stored.ctime <= std::max(record.call.time, record.attributes.ctime)) return Void{};
+  reached("delegations: another client has overtaken a logged change");
+  return fail(Errno::stale, self.name(), "another client has changed the object meanwhile");
 }
 
 /// The cache has checked the caller's permission for the data and the attributes.
-Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd) {
+/// decided_at  these are not sent on a later connection
+Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd, Nanos decided_at) {
+  const std::uint32_t tracked = record.call.time_flags & tracked_flag;
   const auto call_at = [&](FileTime time, std::uint32_t times) {
-    return caller_flags::for_housekeeping(
-        {.pid = record.call.pid, .time_flags = times | tracked_flag, .time = time});
+    return caller_flags::for_housekeeping({.pid = record.call.pid,
+                                           .time_flags = times | tracked,
+                                           .time = time,
+                                           .locks_since = decided_at});
   };
   if (!record.data.empty()) {
     Call call = call_at(record.written_at, time_flags::mtime | time_flags::ctime);
@@ -66,8 +80,6 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
 
 /// An interrupted rename can leave both names in a replica or disperse set.
 Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const Loc& old_name) {
-  TRY(const bool has_both, is_in_place(self, record, old_name, generation::repeats_change_flag));
-  if (!has_both) return Void{};
   reached("delegations: an interrupted logged rename has left both names");
   Unlink unlink{.loc = old_name};
   unlink.xdata.set_gfid(expected_key, record.object);
@@ -76,12 +88,15 @@ Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const
   return Void{};
 }
 
-Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_repeated) {
+Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_late) {
   Call call = record.call;
-  if (is_repeated) {
-    call.time_flags |= generation::repeats_change_flag;
-    TRY(const bool has_new_name, is_in_place(self, record, op.to, generation::repeats_change_flag));
-    if (has_new_name) return finish_rename(self, call, record, op.from);
+  if (is_late) {
+    TRY(const std::optional<Iatt> renamed, find_object(self, record, op.to));
+    if (renamed) {
+      TRY(const std::optional<Iatt> left, find_object(self, record, op.from));
+      return left ? finish_rename(self, call, record, op.from)
+                  : check_unchanged(self, record, *renamed);
+    }
   }
   op.xdata.set_gfid(expected_key, record.object);
   op.xdata.set_gfid(replace_condition::key, record.replaced);
@@ -89,42 +104,50 @@ Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_r
   return Void{};
 }
 
-template <class F>
-Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_repeated) {
-  constexpr std::uint32_t flag =
-      NewEntry<F> ? generation::repeats_creation_flag : generation::repeats_change_flag;
-  // An outdated graph cannot tell whether a directory is empty.
-  const std::uint32_t flags = is_repeated && !std::same_as<F, Rmdir> ? flag : 0;
-  bool is_done = false;
-  if (is_repeated && !std::same_as<F, Setattr>) {
-    TRY(bool exists, is_in_place(self, record, op.loc, flags));
-    // Nor can it tell a file that is removed from one that has migrated.
-    if (!exists && std::same_as<F, Unlink>) {
-      TRY(exists, is_in_place(self, record, op.loc));
+/// A setattr has no condition, so it must not be sent on a later connection without a new check.
+Result<Void> replay_fop(Xlator& self, const Record& record, Setattr op, bool is_late) {
+  Call call = record.call;
+  call.locks_since = self.lane().now();
+  if (is_late) {
+    TRY(const Iatt stored, stored_attributes(self, op.loc));
+    TRY_VOID(check_unchanged(self, record, stored));
+  }
+  TRY_VOID(self.next(call, op));
+  return Void{};
+}
+
+Result<Void> replay_fop(Xlator& self, const Record& record, Create op, bool is_late) {
+  const Nanos decided_at = self.lane().now();
+  if (is_late) {
+    // An earlier attempt may have left an incomplete file that only the separate steps can finish.
+    TRY(const std::optional<Iatt> file, find_object(self, record, op.loc));
+    if (file) {
+      TRY_VOID(check_unchanged(self, record, *file));
+      Call call = caller_flags::for_housekeeping({.pid = record.call.pid});
+      Open open{.loc = Loc::of(self.inodes().intern(*file)), .flags = O_WRONLY};
+      TRY(const Open::Reply opened, self.next(call, open));
+      return fill_new_file(self, record, opened.fd, decided_at);
     }
-    is_done = exists == NewEntry<F>;
+  } else if (Result<Void> put = put_new_file(self, record, op);
+             put || put.error() != Errno::opnotsupp) {
+    return put;
   }
   Call call = record.call;
-  call.time_flags |= flags;
-  if constexpr (std::same_as<F, Create>) {
-    if (is_done) {
-      call = caller_flags::for_housekeeping({.pid = call.pid, .time_flags = flags});
-      Open open{.loc = Loc::of(self.inodes().intern(record.object, S_IFREG)), .flags = O_WRONLY};
-      TRY(const Open::Reply opened, self.next(call, open));
-      return fill_new_file(self, record, opened.fd);
-    }
-    // An earlier attempt may have left an incomplete file that only the separate steps can finish.
-    if (!is_repeated)
-      if (Result<Void> put = put_new_file(self, record, op); put || put.error() != Errno::opnotsupp)
-        return put;
-    op.flags = O_WRONLY | O_CREAT | O_EXCL;
-    TRY(const Create::Reply created, self.next(call, op));
-    return fill_new_file(self, record, created.fd);
-  } else {
-    if constexpr (std::same_as<F, Unlink>) op.xdata.set_gfid(expected_key, record.object);
-    if (!is_done) TRY_VOID(self.next(call, op));
-    return Void{};
+  op.flags = O_WRONLY | O_CREAT | O_EXCL;
+  TRY(const Create::Reply created, self.next(call, op));
+  return fill_new_file(self, record, created.fd, decided_at);
+}
+
+template <AnyOf<Mkdir, Symlink, Unlink, Rmdir> F>
+Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_late) {
+  if (is_late) {
+    TRY(const std::optional<Iatt> object, find_object(self, record, op.loc));
+    if (object.has_value() == NewEntry<F>) return Void{};
   }
+  Call call = record.call;
+  if constexpr (std::same_as<F, Unlink>) op.xdata.set_gfid(expected_key, record.object);
+  TRY_VOID(self.next(call, op));
+  return Void{};
 }
 
 }  // namespace
@@ -138,8 +161,8 @@ void Record::rename_new_file(const Iatt& stat, const std::string& name, FileTime
   valid |= setattr_valid::atime | setattr_valid::mtime;
 }
 
-Result<Void> replay(Xlator& self, const Record& record, bool is_repeated) {
-  return std::visit([&](const auto& op) { return replay_fop(self, record, op, is_repeated); },
+Result<Void> replay(Xlator& self, const Record& record, bool is_late) {
+  return std::visit([&](const auto& op) { return replay_fop(self, record, op, is_late); },
                     record.op);
 }
 

@@ -17,12 +17,12 @@ struct Record {
   Call call;
   std::variant<Create, Mkdir, Symlink, Unlink, Rmdir, Rename, Setattr> op;
   Gfid object;
-  Gfid replaced;  ///< Of a rename: the file that loses the new name, or null.
+  Gfid replaced;    ///< Of a rename: the file that loses the new name, or null.
+  Iatt attributes;  ///< The object's, after a write, a setattr or a rename.
 
   // What a new file has received while its record was open.
   std::string data;
   FileTime written_at;
-  Iatt attributes;
   std::uint32_t valid = 0;  ///< The setattr_valid bits of `attributes`.
 
   /// Of a mkdir: acquires the new directory while it runs `send`, which replays the record.
@@ -48,7 +48,8 @@ struct Record {
 
 /// Sends the record's change to the child of `self`. It never removes or overwrites what another
 /// client has put under the name. Suspends.
-/// is_repeated  an earlier attempt may have taken effect, which then counts as success
-Result<Void> replay(Xlator& self, const Record& record, bool is_repeated);
+/// is_late  the lease may have ended, or an earlier attempt may have taken effect. The change is
+///          then decided again by what the bricks have.
+Result<Void> replay(Xlator& self, const Record& record, bool is_late);
 
 }  // namespace ashlar::delegation

@@ -8,7 +8,6 @@
 #include "protocol/cluster/locations.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/shard_sizes.h"
-#include "protocol/cluster/superseded.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
@@ -286,7 +285,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
         !outcome && !(connection->is_open() && request_log::is_certain(outcome.error().code));
     // The file may have migrated to a brick that this graph does not have.
     if constexpr (AnyOf<F, Lookup, Readdir, Readdirp>)
-      if (is_outdated_ && (call.time_flags & generation::repeat_flags) == 0) return outdated();
+      if (is_outdated_) return outdated();
     // Other clients no longer change the names on a brick that has left the volume.
     if constexpr (std::same_as<F, Lookup>)
       if (options_.has_left && op.loc.is_named()) return outdated();
@@ -405,6 +404,12 @@ template <class F>
 Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connection, Call& call,
                                                    F& op) {
   TRY_VOID(await_volfile());
+  // Such a graph cannot see the names on a new brick, and takes that brick's range for a hole.
+  if (EntryWriteOrPut<F> && is_outdated_) return outdated();
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    if (op.dict.contains(keys::dht_layout) &&
+        (is_outdated_ || own_generation().is_superseded_by(missed_generation_)))
+      return outdated();
   // The caller may have learned about the brick on an earlier connection, or from another brick.
   if constexpr (std::same_as<F, Write>) {
     if (!accepts_relay_ && op.xdata.contains(relay::token)) return raise(relay::failed);

@@ -15,8 +15,9 @@ void ProtocolClient::learn_generation(const Dict& notice, bool is_handshake) {
   report.xdata.set_text(generation::host, options_.remote_host);
   graph().notify_top(*this, report);
   for (ProtocolClient* leaf : all_bricks()) {
-    if (leaf->newest_generation_.advance_to(newer) && !leaf->is_outdated_)
-      leaf->volfile_due_ = lane().now() + generation::grace;
+    const bool is_news = leaf->newest_generation_.advance_to(newer);
+    if (is_news && is_handshake) leaf->missed_generation_ = newer;
+    if (is_news && !leaf->is_outdated_) leaf->volfile_due_ = lane().now() + generation::grace;
     if (!own_generation().is_superseded_by(overdue)) continue;
     leaf->overdue_generation_.advance_to(overdue);
     // Requests that have waited for this connection began before the graph switch did.

@@ -14,7 +14,6 @@
 #include <array>
 #include <functional>
 
-#include "protocol/cluster/superseded.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/as_owner.h"
@@ -469,7 +468,7 @@ Result<Void> DirectoryHeal::lock_and_heal_ranges(const Call& caller, const Inode
                     [&](Child child) -> const std::string& { return child_name(child); });
   for (const Child child : order)
     TRY_VOID(locks.lock_inode(child, inode, dht_keys::layout_domain, Flock::write));
-  Call call = locks.guard(generation::before_repair(caller));
+  Call call = locks.guard(caller);
   if (inode->is_root()) TRY_VOID(heal_root(call, inode));
   const Answers<Lookup> answers = ask_all(call, Loc::of(inode), with_own_keys({}));
   DirectoryView view = directories_.merge(inode->gfid(), answers);

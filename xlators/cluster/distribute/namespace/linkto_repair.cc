@@ -13,7 +13,6 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/file_lock.h"
-#include "protocol/cluster/superseded.h"
 #include "protocol/entry_keys.h"
 #include "protocol/fops/gone.h"
 #include "protocol/inode_keys.h"
@@ -99,13 +98,6 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
 Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                                         bool is_repeated, bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
-  if ((call.time_flags & generation::repeats_change_flag) != 0 &&
-      std::ranges::any_of(answers, [&](const Result<Lookup::Reply>& answer) {
-        return is_linkto(answer) && !migration_state(*answer).linkto_target();
-      })) {
-    Call strict = generation::before_repair(call);
-    return repair_once(strict, loc, hashed, xdata, is_repeated, is_migrating);
-  }
   TRY(const bool has_moved, end_orphaned_migrations(call, answers));
   TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));

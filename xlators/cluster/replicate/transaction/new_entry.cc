@@ -2,7 +2,6 @@
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 #include "core/reached.h"
-#include "protocol/cluster/superseded.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery_keys.h"
 
@@ -37,7 +36,7 @@ ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, Child
 
 Result<Void> check_linked_file(Group& group, const Call& caller, const Link& op, ChildSet members) {
   if (members == group.all() || members.size() < 2) return Void{};
-  Call own = generation::own_call_for(caller);
+  Call own{.pid = caller.pid};
   Lookup look{.loc = Loc::of(op.from.inode)};
   look.xdata.set_int(keys::unlinked_lookup, 1);
   const Answers<Lookup> answers = group.wind_all(members, own, look);

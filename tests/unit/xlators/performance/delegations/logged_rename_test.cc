@@ -46,6 +46,18 @@ class LoggedRenameTest : public TappedVolumeTest {
     return synced ? Errno::ok : synced.error().code;
   }
 
+  /// Runs `change` while the writer is cut off, and then lets the writer connect again.
+  void overtake(const std::function<void()>& change) {
+    for (const Brick& brick : volume.bricks) network.cut(brick.host + "@writer");
+    change();
+    this_fiber::sleep_for(1s);
+    for (const Brick& brick : volume.bricks) {
+      network.refuse(brick.host + "@writer", false);
+      network.cut(brick.host + "@writer");
+    }
+    this_fiber::sleep_for(10s);
+  }
+
   void expect_rename_after_failure_to_fail(App& writer, App& other, bool is_delegated_again) {
     tap(writer, 0).failing_fop = Put::name;
     writer.create(in_d("new"), "new");
@@ -236,6 +248,43 @@ TEST_F(LoggedRenameTest, LateRenamesSpareAnotherClientsFiles) {
 
 TEST_F(LoggedRenameTest, LateRenamesSpareAnotherClientsFilesOnSeveralSubvolumes) {
   share("2x3", [&](App& writer, App& other) { expect_late_renames_to_fail(writer, other); });
+}
+
+TEST_F(LoggedRenameTest, ALateChangeOfAttributesDoesNotOverrideANewerOne) {
+  share("1", [&](App& writer, App& other) {
+    const InodePtr a = writer.inode(writer.send(Lookup{.loc = in_d("a")}).stat);
+    const InodePtr b = writer.inode(writer.send(Lookup{.loc = in_d("b")}).stat);
+    cut_off("writer");
+    for (const InodePtr& file : {a, a, b}) writer.chmod(file, 0666);
+    overtake([&] { other.chmod(other.at("d/a").inode, 0600); });
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.stat("d/a").mode & 0777, 0600U);
+    EXPECT_EQ(other.stat("d/b").mode & 0777, 0666U);
+  });
+}
+
+TEST_F(LoggedRenameTest, TheLateDataOfANewFileDoesNotOverrideNewerData) {
+  share("1", [&](App& writer, App& other) {
+    tap(writer, 0).failing_fop = Put::name;  // the next attempt creates the file in steps
+    tap(writer, 0).on_request = [&](std::string_view fop, Dict&) {
+      if (fop == Write::name) cut_off("writer");
+    };
+    writer.create(in_d("new"), "early");
+    this_fiber::sleep_for(2s);
+    tap(writer, 0).on_request = {};
+    overtake([&] { other.overwrite("d/new", "newer"); });
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.read("d/new"), "newer");
+  });
+}
+
+TEST_F(LoggedRenameTest, ALateRenameFailsIfAnotherClientHasMadeIt) {
+  share("replica3", [&](App& writer, App& other) {
+    cut_off("writer");
+    log_rename(writer, "a", "claimed");
+    overtake([&] { other.send(Rename{.from = other.name("d/a"), .to = other.name("d/claimed")}); });
+    EXPECT_EQ(sync(writer), Errno::io);
+  });
 }
 
 TEST_F(LoggedRenameTest, RenamesSurviveLostConnections) {

@@ -1,11 +1,12 @@
 // A brick restarts with a newer volfile while a client switches graphs. The old graph is outdated
-// when it reconnects, and must still deliver the changes that it has acknowledged.
+// when it reconnects, so the next graph must deliver the changes that it has acknowledged.
 #include <sys/xattr.h>
 
 #include <filesystem>
 #include <functional>
 #include <string>
 
+#include "protocol/mount/change_forwarder.h"
 #include "volume_test.h"
 
 namespace ashlar::delegation_test {
@@ -43,7 +44,26 @@ class OutdatedGraphTest : public VolumeTest, public testing::WithParamInterface<
     if (meanwhile) meanwhile();
     generation_ = "2-b";
     for (std::size_t i = 0; i < volume.bricks.size(); ++i) start_brick(i);
-    this_fiber::sleep_for(70s);
+    this_fiber::sleep_for(10s);
+  }
+  /// The writer keeps its connections and its delegations, as it does during a pause.
+  void outdate_connected(App& writer, const std::function<void()>& last_changes) {
+    generation_ = "2-b";
+    set_brick_option("storage.reserve", "0");
+    GraphSpec spec = writer.graph().spec();
+    for (XlatorSpec& one : spec)
+      if (one.type == "protocol/client") one.options["ashlar.is-switching"] = "off";
+    this_fiber::sleep_for(11s);
+    writer.send(Stat{.loc = Loc::of(directory_)});
+    EXPECT_TRUE(writer.graph().reconfigure(spec));
+    EXPECT_EQ(time_of(last_changes), 0s);
+  }
+  void switch_graphs(App& writer) {
+    const App next = mount("next", "write");
+    EXPECT_TRUE(forward_changes_during(writer.graph(), next.graph(), [&]() -> Result<Void> {
+      writer.graph().catch_up();
+      return Void{};
+    }));
   }
 
  private:
@@ -61,8 +81,11 @@ TEST_P(OutdatedGraphTest, DeliversItsLoggedChanges) {
     writer.send(Unlink{.loc = in_d("d")});
     writer.create(in_d("new"), "new");
     writer.mkdir(in_d("sub"));
+    writer.mkdir(in_d("gone"));
+    writer.send(Rmdir{.loc = in_d("gone")});
     ASSERT_EQ(lane.now(), began);
     restart_bricks();
+    switch_graphs(writer);
     EXPECT_EQ(counter(writer, "failed-changes"), 0U);
     EXPECT_EQ(writer.error_of("absent"), Errno::notconn);
     App other = mount("other", "off");
@@ -77,6 +100,7 @@ TEST_P(OutdatedGraphTest, DeliversADeletionIntoTheRecycleBin) {
   with_writer([&](App& writer) {
     ASSERT_EQ(time_of([&] { writer.send(Unlink{.loc = in_d("a")}); }), 0s);
     restart_bricks();
+    switch_graphs(writer);
     EXPECT_EQ(counter(writer, "failed-changes"), 0U);
     App other = mount("other", "off");
     EXPECT_EQ(other.error_of("d/a"), Errno::noent);
@@ -103,6 +127,31 @@ TEST_P(OutdatedGraphTest, DeliversTheWritesOfAnOpenFile) {
   });
 }
 
+TEST_P(OutdatedGraphTest, DeliversTheBufferedWritesOfALoggedFile) {
+  with_writer([&](App& writer) {
+    const FdPtr fd = writer.send(Create{.loc = in_d("new"), .flags = O_RDWR, .mode = 0644}).fd;
+    restart_bricks([&] {
+      this_fiber::sleep_for(1s);
+      writer.write(fd, "buffered");
+    });
+    switch_graphs(writer);
+    EXPECT_EQ(mount("other", "off").read("d/new"), "buffered");
+  });
+}
+
+TEST_P(OutdatedGraphTest, OthersWaitUntilTheNextGraphHasSentTheLog) {
+  with_writer([&](App& writer) {
+    outdate_connected(writer, [&] { writer.create(in_d("new"), "new"); });
+    Nursery reader;
+    reader.spawn([&] { EXPECT_EQ(mount("other", "off").read("d/new"), "new"); });
+    this_fiber::sleep_for(5s);
+    for (const Brick& brick : volume.bricks)
+      EXPECT_FALSE(std::filesystem::exists(brick.path + "/d/new"));
+    EXPECT_LT(time_of([&] { switch_graphs(writer); }), 6s);
+    reader.join();
+  });
+}
+
 /// The files may have migrated to a brick that the graph does not have.
 TEST_P(OutdatedGraphTest, ReportsTheChangesOfFilesThatItCannotFind) {
   with_writer([&](App& writer) {
@@ -122,16 +171,18 @@ using OutdatedDistributeTest = OutdatedGraphTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, OutdatedDistributeTest, testing::Values("3"));
 
 /// A rebalance has given all ranges to new bricks, where another client may have taken the name.
-TEST_P(OutdatedDistributeTest, ARenameDoesNotTakeBackTheRangeOfANewBrick) {
+TEST_P(OutdatedDistributeTest, AChangeDoesNotTakeBackTheRangeOfANewBrick) {
   with_writer([&](App& writer) {
     constexpr const char* key = "trusted.glusterfs.dht";
     const std::string empty_range(16, '\0');
     writer.send(Rename{.from = in_d("a"), .to = in_d("taken")});
+    writer.create(in_d("new"), "late");
     restart_bricks([&] {
       for (const Brick& brick : volume.bricks)
         ASSERT_EQ(::setxattr((brick.path + "/d").c_str(), key, empty_range.data(), 16, 0), 0);
     });
-    EXPECT_EQ(counter(writer, "failed-changes"), 1U);
+    this_fiber::sleep_for(70s);
+    EXPECT_EQ(counter(writer, "failed-changes"), 2U);
     for (const Brick& brick : volume.bricks) {
       std::string range(16, 'x');
       ASSERT_EQ(::getxattr((brick.path + "/d").c_str(), key, range.data(), range.size()), 16);
@@ -151,6 +202,7 @@ TEST_P(OutdatedDistributeTest, ALinktoFileThatPointsToANewBrickStays) {
       ASSERT_EQ(::chmod(path.c_str(), S_ISVTX), 0);
       ASSERT_EQ(::setxattr(path.c_str(), "trusted.glusterfs.dht.linkto", "v-client-3", 11, 0), 0);
     });
+    this_fiber::sleep_for(70s);
     EXPECT_EQ(counter(writer, "failed-changes"), 1U);
     EXPECT_TRUE(std::filesystem::exists(path));
   });
