@@ -36,6 +36,8 @@ PROGRAMS = {
     "pool": (POOL_SIM, "--commands 300 --seeds {0}-{0}"),
     "capture": ("tests/sim/capture/capture_sim", "--gtest_fail_fast --seeds {0}-{0}"),
     "georep": ("tests/sim/georep/georep_sim", "{0} {0}"),
+    "bin-sweep": (CLUSTER_SIM, "--volume distribute2,bin,caches,read,defaults "
+                  "--sweep 'mkdir d,create d/c,unlink d/c,create d/a,link d/a d/b:unlink d/b:client'"),
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
@@ -146,7 +148,7 @@ def hunt_with_program(build, scratch, environment, volume, seeds):
     program, arguments = PROGRAMS[volume]
     mutant = scratch / "built" / program
     for seed in range(1, seeds + 1):
-        words = arguments.format(seed).split()
+        words = shlex.split(arguments.format(seed))
         command = [mutant if mutant.exists() else build / program, *words]
         if subprocess.run(command, env=environment, capture_output=True, timeout=3600).returncode == 0:
             continue

@@ -330,11 +330,7 @@ void Worker::make_special() {
 }
 
 bool Worker::note_unlink(const Session::Place& place, const Step& step, const std::string& path) {
-  const bool is_done = note(session_->send(Unlink{.loc = place.loc}), step, "unlink " + path);
-  // The call of a killed process returns here, although it has skipped its remaining steps.
-  if (cluster_.shape().has_bin && (!is_done || process_->is_killed))
-    cluster_.interrupted_deletions.insert(place.stat->gfid);
-  return is_done;
+  return note(session_->send(Unlink{.loc = place.loc}), step, "unlink " + path);
 }
 
 void Worker::unlink() {
@@ -419,8 +415,7 @@ void Worker::look() {
   const Shape& shape = cluster_.shape();
   const bool may_be_old = cluster_.may_be_behind && stat.is_dir() && shape.groups > 1;
   const bool may_miscount = cluster_.may_be_behind && shape.is_dispersed() && shape.has_links;
-  const bool may_have_old_name = (cluster_.may_be_behind && shape.has_redundancy()) ||
-                                 cluster_.interrupted_deletions.contains(stat.gfid);
+  const bool may_have_old_name = cluster_.may_be_behind && shape.has_redundancy();
   const auto fits_if = [&](bool is_tolerant, const State& state) {
     const Object* object = state.find(path);
     if (!object || state.names.at(path) != stat.gfid || object->is_dir != stat.is_dir() ||

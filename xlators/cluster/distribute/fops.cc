@@ -3,9 +3,10 @@
 #include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
+#include "protocol/entry_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
-#include "protocol/recycle.h"
+#include "protocol/recycle/deletion.h"
 #include "protocol/s3/keys.h"
 #include "protocol/s3/sorted_window.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
@@ -16,6 +17,7 @@
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 #include "xlators/cluster/distribute/migration/overflow.h"
+#include "xlators/cluster/distribute/namespace/recycle.h"
 #include "xlators/cluster/distribute/quota.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
@@ -165,14 +167,13 @@ Result<Mkdir::Reply> Distribute::fop(Call& call, Mkdir& op) {
 }
 
 Result<Link::Reply> Distribute::fop(Call& call, Link& op) {
-  if (!is_single() && op.xdata.contains(recycle::keep_key))
-    return parts_.create.link_into_bin(call, op);
   return move_within_quota(*this, call, op, [&](Link& link) {
     return is_single() ? parts_.single.make_single(call, link) : parts_.create.fop(call, link);
   });
 }
 
 Result<Unlink::Reply> Distribute::fop(Call& call, Unlink& op) {
+  if (op.xdata.contains(unlink_keys::keeps_last)) return parts_.remove.unlink_unless_last(call, op);
   return is_single() ? parts_.durability.unlink_on(0, call, op) : parts_.remove.fop(call, op);
 }
 
@@ -181,8 +182,8 @@ Result<Rmdir::Reply> Distribute::fop(Call& call, Rmdir& op) {
 }
 
 Result<Rename::Reply> Distribute::fop(Call& call, Rename& op) {
-  if (!is_single() && op.xdata.contains(recycle::keep_key))
-    return parts_.create.rename_into_bin(call, op);
+  if (!is_single() && op.xdata.contains(recycle::keep_key)) return BinRename(parts_).fop(call, op);
+  if (recycle::is_unexamined(op.xdata)) BinRename::add_conditions(op.xdata);
   TRY_VOID(parts_.trash.prepare_rename(call, op.from));
   return move_within_quota(*this, call, op, [&](Rename& move) {
     if (!is_single()) return parts_.rename.fop(call, move);

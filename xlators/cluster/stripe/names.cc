@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/stripe/stripe.h"
@@ -348,6 +349,7 @@ Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
   Rename unconditional = op;  // the first child alone decides
   unconditional.xdata.erase(replace_condition::key);
+  unconditional.xdata.erase(file_lock::yields);
   const auto follow = [&](Call own, std::size_t child, const Rename::Reply& first) -> Result<Void> {
     const Loc name = Loc::of(op.to.parent, op.to.name);
     if (!first.stat.is_regular() && !first.stat.is_dir()) {

@@ -6,7 +6,7 @@
 //           kept, which is logged and counted.
 // Skips     internal callers, names within the bin, excluded names, and empty files that have not
 //           been closed since their creation.
-// Cost      unlink: none; 3 more round trips for a hard link, 1 for a long name. rmdir: 2 more.
+// Cost      unlink: none; 4 to 9 round trips for a hard link, 1 for a long name. rmdir: 2 more.
 //           With several subvolumes, 1 more for the first deletion in a directory.
 // source    docs/internals/recycle-bin.md
 #include "protocol/recycle.h"
@@ -32,8 +32,8 @@
 #include "paths.h"
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/names/replace_condition.h"
+#include "protocol/recycle/deletion.h"
 #include "protocol/recycle/restore.h"
 #include "protocol/s3/keys.h"
 #include "subvolumes.h"
@@ -122,14 +122,15 @@ class Recycle final : public Xlator {
   Result<ParentReply> cannot_keep(Call& call, F& op, const Error& why);
   Result<Unlink::Reply> keep_name_and_file(Call& call, Unlink& op);
   Result<Unlink::Reply> keep_file(Call& call, Unlink& op, const Entry& entry);
-  Result<Unlink::Reply> link_and_unlink(Call& call, Unlink& op, const Entry& entry);
-  Result<Loc> link_into_bin(Call& call, const Loc& from, const Entry& entry, const Iatt& file);
-  Result<Unlink::Reply> record_and_unlink(Call& call, Unlink& op, Entry entry, const Iatt& file);
-  void finish_file(const Call& call, Entry entry, const Loc& kept, const Iatt& file);
+  Result<Unlink::Reply> examine_and_keep(Call& call, Unlink& op, const Entry& entry);
+  Result<Unlink::Reply> rename_into_bin(Call& call, const Unlink& op, const Entry& entry,
+                                        std::int64_t kind);
+  Result<Unlink::Reply> record_and_unlink(Call& call, Unlink op, const Entry& entry,
+                                          const Iatt& file);
+  Result<Loc> record_link(const Call& call, Entry entry, const Iatt& file);
+  void finish_file(const Call& call, const Entry& entry, const Loc& kept, const Iatt& file);
   bool is_temporary(const Loc& kept, const Iatt& file);
-  std::uint32_t discard_earlier_links(const Entry& entry, const Loc& kept);
   void discard(const Loc& name, Dict xdata = {});
-  void discard_link(const Loc& name);
   template <class Remove>
   Result<ParentReply> with_mtime(const Call& call, Inode& parent, Remove remove);
   template <class F>
@@ -144,7 +145,6 @@ class Recycle final : public Xlator {
   Directories directories_{*this, bin_, log_};
   Expiry expiry_{*this, log_};
   std::vector<Subvolume> subvolumes_;
-  Mutex dropping_links_;
   std::uint64_t last_time_ns_ = 0, kept_ = 0, refused_ = 0, failed_ = 0;
 };
 
@@ -285,38 +285,14 @@ Result<Unlink::Reply> Recycle::keep_name_and_file(Call& call, Unlink& op) {
 Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& entry) {
   const Result<InodePtr> directory = bin_.current_directory(call);
   if (!directory) return cannot_keep(call, op, directory.error());
-  Loc kept = Loc::of(*directory, entry.text());
-  Rename move{.from = op.loc, .to = kept, .xdata = op.xdata};
-  move.xdata.set_int(keep_key, 1);
-  if (move.xdata.erase(unlink_keys::durable_unlink)) move.xdata.set_int(s3_keys::durable_name, 1);
-  const Result<Rename::Reply> moved = next(call, move);
-  if (!moved && is_uncertain(moved.error())) return std::unexpected(moved.error());
-  if (!moved) return link_and_unlink(call, op, entry);
-  if (const auto salted = moved->xdata.get_bytes(name_key)) kept.name = *salted;
-  finish_file(call, entry, kept, moved->stat);
-  return Unlink::Reply{.preparent = moved->preoldparent, .postparent = moved->postoldparent};
+  Result<Unlink::Reply> reply = rename_into_bin(call, op, entry, unexamined);
+  if (reply || is_uncertain(reply.error())) return reply;
+  return examine_and_keep(call, op, entry);
 }
 
-/// Returns the name in the bin. The link is checked like a rename, so nobody gets a link to a file
-/// that they may not delete.
-Result<Loc> Recycle::link_into_bin(Call& call, const Loc& from, const Entry& entry,
-                                   const Iatt& file) {
-  TRY(InodePtr directory, bin_.current_directory(call));
-  Loc kept = Loc::of(std::move(directory), entry.text(), inodes().intern(file));
-  Link add{.from = Loc::of(kept.inode), .to = kept};
-  add.xdata.set_int(keep_key, 1);
-  add.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
-  add.xdata.set_text(keys::internal_fop, "yes");  // may use the brick's reserve
-  const Result<Link::Reply> linked = next(call, add);
-  // The directory has expired, or does not suit the subvolumes that are up now.
-  if (!linked && (is_gone(linked.error()) || linked.error() == Errno::notconn)) bin_.forget(call);
-  if (!linked) return std::unexpected(linked.error());
-  if (const auto salted = linked->xdata.get_bytes(name_key)) kept.name = *salted;
-  return kept;
-}
-
-/// For a file that one brick cannot rename alone. It also finds the error of an unlink that fails.
-Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Entry& entry) {
+/// For a file that the bricks have refused to rename. It also finds the error of an unlink that
+/// fails.
+Result<Unlink::Reply> Recycle::examine_and_keep(Call& call, Unlink& op, const Entry& entry) {
   constexpr int attempts_max = 4;
   for (int attempt = 1;; ++attempt) {
     Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
@@ -325,50 +301,71 @@ Result<Unlink::Reply> Recycle::link_and_unlink(Call& call, Unlink& op, const Ent
     if (file.is_dir()) return raise(Errno::isdir);
     if (op.xdata.get_gfid(delegation::expected_key).value_or(file.gfid) != file.gfid)
       return raise(Errno::stale, "the name leads to another file");
-    const Result<Loc> kept = link_into_bin(call, op.loc, entry, file);
-    // The file may have been replaced or removed since the lookup.
-    if (!kept && is_gone(kept.error()) && attempt < attempts_max) continue;
-    if (!kept && kept.error() == Errno::mlink && file.nlink > 1)
-      return record_and_unlink(call, op, entry, file);
-    if (!kept) return cannot_keep(call, op, kept.error());
-    // A file that has got the name since the lookup is not in the bin, and must stay.
-    Unlink unlink = op;
-    unlink.xdata.set_gfid(replace_condition::key, file.gfid);
-    Result<Unlink::Reply> reply = next(call, unlink);
-    if (reply)
-      finish_file(call, entry, *kept, file);
-    else if (!is_uncertain(reply.error()))
-      discard_link(*kept);
-    else if (file.nlink > 1)
-      discard_earlier_links(entry, *kept);
-    return reply;
+    Unlink known = op;
+    known.loc.inode = inodes().intern(file);
+    if (file.nlink > 1) {
+      Result<Unlink::Reply> reply = record_and_unlink(call, known, entry, file);
+      if (reply || !(reply.error() == Errno::busy || is_gone(reply.error()))) return reply;
+    }
+    Result<Unlink::Reply> reply = rename_into_bin(call, known, entry, examined);
+    if (reply) return reply;
+    const Error& error = reply.error();
+    if (is_uncertain(error) || replace_condition::is_refusal(error) || error == Errno::isdir)
+      return reply;
+    // The directory may have expired, or may not suit the subvolumes that are up now.
+    if (is_gone(error) || error == Errno::notconn) bin_.forget(call);
+    if (!is_gone(error) || attempt == attempts_max) return cannot_keep(call, op, error);
   }
 }
 
-/// For a file that has as many names as it can have.
-Result<Unlink::Reply> Recycle::record_and_unlink(Call& call, Unlink& op, Entry entry,
+/// kind  the value of keep_key
+Result<Unlink::Reply> Recycle::rename_into_bin(Call& call, const Unlink& op, const Entry& entry,
+                                               std::int64_t kind) {
+  Result<InodePtr> directory = bin_.current_directory(call);
+  if (!directory) {
+    directory.error().xdata.set_int(rename_keys::not_sent, 1);
+    return std::unexpected(directory.error());
+  }
+  Loc kept = Loc::of(*directory, entry.text());
+  Rename move{.from = op.loc, .to = kept, .xdata = op.xdata};
+  move.xdata.set_int(keep_key, kind);
+  move.xdata.erase(replace_condition::key);  // in a rename it concerns the new name
+  if (move.xdata.erase(unlink_keys::durable_unlink)) move.xdata.set_int(s3_keys::durable_name, 1);
+  TRY(const Rename::Reply moved, next(call, move));
+  if (const auto salted = moved.xdata.get_bytes(name_key)) kept.name = *salted;
+  finish_file(call, entry, kept, moved.stat);
+  return Unlink::Reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
+}
+
+/// For a file that has other names. An interruption leaves at most a surplus record.
+/// errors  busy: the name has become the last one, and stays
+Result<Unlink::Reply> Recycle::record_and_unlink(Call& call, Unlink op, const Entry& entry,
                                                  const Iatt& file) {
-  entry.kind = Entry::Kind::link;
-  const Result<Loc> record =
-      bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}});
+  const Result<Loc> record = record_link(call, entry, file);
   if (!record) return cannot_keep(call, op, record.error());
+  op.xdata.set_int(unlink_keys::keeps_last, 1);
+  op.xdata.set_gfid(replace_condition::key, file.gfid);
   Result<Unlink::Reply> reply = next(call, op);
   if (reply) ++kept_;
   if (!reply && !is_uncertain(reply.error())) discard(*record);
   return reply;
 }
 
-/// Takes a temporary file out of the bin again, and replaces a hard link by a record, so that the
-/// file's link count is right.
-/// file  its attributes with either the old name or the one in the bin
-void Recycle::finish_file(const Call& call, Entry entry, const Loc& kept, const Iatt& file) {
+Result<Loc> Recycle::record_link(const Call& call, Entry entry, const Iatt& file) {
+  entry.kind = Entry::Kind::link;
+  return bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}});
+}
+
+/// Takes a temporary file out of the bin again. A hard link gets there only through an older or a
+/// stale brick, or in a race with a new link, and is then replaced by a record.
+void Recycle::finish_file(const Call& call, const Entry& entry, const Loc& kept, const Iatt& file) {
   if (is_temporary(kept, file)) return discard(kept);
   ++kept_;
-  if (file.nlink <= 1 || file.nlink <= 1 + discard_earlier_links(entry, kept)) return;
-  entry.kind = Entry::Kind::link;
-  // Without the record, the link stays.
-  if (bin_.add_record(call, entry, {.open = {.name = entry.name, .stat = file}}))
-    discard_link(kept);
+  if (file.nlink <= 1 || !record_link(call, entry, file))
+    return;  // without a record, the link stays
+  Dict unless_last;
+  unless_last.set_int(unlink_keys::keeps_last, 1);
+  discard(Loc::of(kept.parent, kept.name, inodes().intern(file)), std::move(unless_last));
 }
 
 /// Whether the file is empty, and this client has not closed it since its creation. The reply to a
@@ -381,42 +378,6 @@ bool Recycle::is_temporary(const Loc& kept, const Iatt& file) {
     return false;
   const auto found = bin_.files().send(Lookup{.loc = Loc::of(kept.parent, kept.name)});
   return found && found->stat.size == 0;
-}
-
-/// Removes the links that earlier, failed deletions of the same name have left in the bin, now that
-/// `kept` takes their place. Of two concurrent deletions, the later one keeps its link. Returns
-/// their number.
-/// Suspends; cost 1 round trip, and 1 for each link
-std::uint32_t Recycle::discard_earlier_links(const Entry& entry, const Loc& kept) {
-  Lookup look{.loc = Loc::of(kept.parent, kept.name)};
-  look.xdata.set_int(lookup_keys::all_gfid2path, 0);
-  const Result<Lookup::Reply> found = bin_.files().send(std::move(look));
-  if (!found) return 0;  // the links stay until they expire
-  std::uint32_t count = 0;
-  for (const auto& [key, value] : found->xdata) {
-    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
-    // The value is PARENT/NAME.
-    const std::string stored = on_disk(value);
-    const std::string_view link = std::string_view(stored).substr(0, stored.find('\0'));
-    const std::optional<Gfid> directory = Gfid::parse(link.substr(0, Gfid::text_length));
-    if (!directory || !is_bin(*directory) || link.size() <= Gfid::text_length) continue;
-    const std::string_view text = link.substr(Gfid::text_length + 1);
-    const std::optional<Entry> earlier = Entry::parse(text);
-    if (!earlier || earlier->time_ns >= entry.time_ns || earlier->parent != entry.parent ||
-        earlier->name != entry.name.substr(0, Entry::name_bytes_max))
-      continue;
-    discard_link(Loc::of(inodes().intern(*directory, S_IFDIR), std::string(text)));
-    ++count;
-  }
-  return count;
-}
-
-/// Keeps the name if the file's other names have been deleted meanwhile.
-void Recycle::discard_link(const Loc& name) {
-  Dict unless_last;
-  unless_last.set_int(unlink_keys::keeps_last, 1);
-  const std::lock_guard lock(dropping_links_);
-  discard(name, std::move(unless_last));
 }
 
 // --- Directories --------------------------------------------------------------------------------

@@ -29,15 +29,12 @@ class CreateFops : NameComponent {
   /// Adds a hard link. cost  1 round trip where the new name hashes to the file's subvolume;
   /// elsewhere 4
   Result<Link::Reply> fop(Call& call, Link& op);
-  /// A rename with recycle::keep_key. cost  1 round trip
-  /// errors  busy: one subvolume cannot do it, so the caller must link and unlink · the subvolume's
-  Result<Rename::Reply> rename_into_bin(Call& call, Rename& op);
-  /// A link with recycle::keep_key. cost  1 round trip if the bin has a range on that subvolume
-  Result<Link::Reply> link_into_bin(Call& call, Link& op);
+  /// Sends a fop that adds the name `loc`, on the condition that its parent still has `range`.
+  template <class F>
+  Result<typename F::Reply> at_checked(Child hashed, Call& call, F& op, const Loc& loc,
+                                       const Range& range);
 
  private:
-  /// Changes a name in the recycle bin so that it hashes to `child`. False if no salt does that.
-  bool choose_salt(std::string& name, const Layout& layout, Child child) const;
   std::optional<Child> future_child(Call& call, const Dict& xdata, const Layout& current);
   Result<Child> home_of_new_file(Call& call, const Loc& loc, const Dict& xdata,
                                  const Layout& layout, Child hashed);
@@ -55,9 +52,6 @@ class CreateFops : NameComponent {
   void cache_new_directory(const Loc& loc, Inode& inode, Layout& layout, Child hashed);
   void complete_directory(Call& call, const Loc& loc, const Gfid& gfid);
   Result<Create::Reply> open_existing(Call& call, Create& op, const Place& place);
-  template <class F>
-  Result<typename F::Reply> at_checked(Child hashed, Call& call, F& op, const Loc& loc,
-                                       const Range& range);
   Result<Link::Reply> link_elsewhere(Call& call, Link& op, Child cached);
 
   Placement& placement_;

@@ -104,11 +104,31 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
 }
 
 Result<Unlink::Reply> RemoveFops::unlink_locked(Call& call, Unlink& op) {
-  return restart_if_locks_lost([&] { return lock_and_unlink(call, op); });
+  return remove_locked(call, op, [&](const Place& place) {
+    Unlink data = op;
+    // Another client may have the file lock on a brick that has returned.
+    file_lock::ignore_holder(data.xdata);
+    return durability_.unlink_on(*place.cached, call, data);
+  });
+}
+
+Result<Unlink::Reply> RemoveFops::unlink_unless_last(Call& call, Unlink& op) {
+  if (!op.loc.parent || !op.loc.inode) return raise(Errno::inval);
+  if (!is_single()) return unlink_locked(call, op);
+  LockSet file(context_, call);
+  TRY_VOID(file.lock_inode(0, op.loc.inode, dht_keys::migrate_domain, Flock::write));
+  file_lock::ignore_holder(op.xdata);
+  return durability_.unlink_on(0, call, op);
+}
+
+Result<Unlink::Reply> RemoveFops::remove_locked(Call& call, const Unlink& op,
+                                                const RemoveName& remove) {
+  return restart_if_locks_lost([&] { return lock_and_unlink(call, op, remove); });
 }
 
 /// Locks the file before the name, as a rename and a migration do.
-Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, Unlink& op) {
+Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, const Unlink& op,
+                                                  const RemoveName& remove) {
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
     TRY(const LayoutPtr layout, directories_.layout_of(call, loc.parent));
@@ -135,7 +155,8 @@ Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, Unlink& op) {
       TRY_VOID(open_files_.keep_open(call, place.stat.gfid, *place.cached));
       TRY_VOID(remove_other_holders(lock.call, loc, place));
       TRY_VOID(remove_hidden_files(lock.call, op, place));
-      return unlink_file(call, op, place);
+      TRY_VOID(check_locks(lock.call));
+      return unlink_file(call, op, place, remove);
     }
   }
   return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",
@@ -149,6 +170,7 @@ Result<Void> RemoveFops::remove_hidden_files(Call& call, const Unlink& op, const
     Unlink hidden{.loc = Loc::of(op.loc.parent, op.loc.name), .xdata = op.xdata};
     hidden.xdata.erase(replace_condition::key);
     hidden.xdata.erase(unlink_keys::durable_unlink);
+    hidden.xdata.erase(unlink_keys::keeps_last);
     file_lock::ignore_holder(hidden.xdata);
     const Result<Unlink::Reply> removed = at(child, call, hidden);
     if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
@@ -178,10 +200,9 @@ Result<Void> RemoveFops::remove_other_holders(Call& call, const Loc& loc, const 
   return Void{};
 }
 
-Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, Unlink& op, const Place& place) {
-  Unlink data = op;
-  file_lock::ignore_holder(data.xdata);  // another client may have it on a brick that has returned
-  Result<Unlink::Reply> reply = durability_.unlink_on(*place.cached, call, data);
+Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, const Unlink& op, const Place& place,
+                                              const RemoveName& remove) {
+  Result<Unlink::Reply> reply = remove(place);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);
   if (place.cached != place.hashed)

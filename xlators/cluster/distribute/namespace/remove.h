@@ -20,6 +20,14 @@ class RemoveFops : NameComponent {
   /// errors  notconn: a subvolume is down · notempty
   /// cost  5 round trips; 9 if the caller has no inode or the copies need repair
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op);
+  /// Takes the name from the file on its own subvolume.
+  using RemoveName = std::function<Result<Unlink::Reply>(const Place&)>;
+  /// Carries out `op` under the file lock and the namespace lock. `remove` is its commit point.
+  /// Suspends; cost 5 round trips and that of `remove`
+  Result<Unlink::Reply> remove_locked(Call& call, const Unlink& op, const RemoveName& remove);
+  /// An unlink with unlink_keys::keeps_last. The file lock makes all bricks of a set see such
+  /// removals in the same order, so that they agree on the last name. Suspends
+  Result<Unlink::Reply> unlink_unless_last(Call& call, Unlink& op);
   /// Call before removing a name: anything else under it would bring the name back. That can be a
   /// leftover that `repair_locked` could not remove, or the other end of a migration that was
   /// interrupted or abandoned.
@@ -34,9 +42,10 @@ class RemoveFops : NameComponent {
   Result<Unlink::Reply> unlink_at_hashed(Call& call, Unlink& op, Child hashed, const Gfid& wanted,
                                          bool& is_done);
   Result<Unlink::Reply> unlink_locked(Call& call, Unlink& op);
-  Result<Unlink::Reply> lock_and_unlink(Call& call, Unlink& op);
+  Result<Unlink::Reply> lock_and_unlink(Call& call, const Unlink& op, const RemoveName& remove);
   Result<Void> remove_hidden_files(Call& call, const Unlink& op, const Place& place);
-  Result<Unlink::Reply> unlink_file(Call& call, Unlink& op, const Place& place);
+  Result<Unlink::Reply> unlink_file(Call& call, const Unlink& op, const Place& place,
+                                    const RemoveName& remove);
   Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
   std::optional<Result<Rmdir::Reply>> rmdir_if_consistent(Call& call, Rmdir& op, bool& is_lost);
   Result<Rmdir::Reply> remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,

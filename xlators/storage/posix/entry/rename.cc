@@ -2,9 +2,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
+#include "protocol/recycle/deletion.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
 
@@ -48,6 +49,14 @@ Result<Void> check_deletion(const Rename& op, int from_dir, const Operand& sourc
   if (op.xdata.contains(unlink_keys::no_linkto)) {
     TRY(const bool has_linkto, Node::of_name(from_dir, op.from.name).has_xattr(names::linkto));
     if (has_linkto) return fail(Errno::busy, origin);
+  }
+  // The bricks of a set can count differently. This refusal therefore takes the form of a yield,
+  // which the client overrules if another brick has renamed the file.
+  if (source.user_links() > 1 && recycle::is_unexamined(op.xdata) &&
+      op.xdata.get_int(file_lock::yields) == 1) {
+    Error refusal(Errno::busy, origin);
+    file_lock::yield_to_holder(refusal.xdata);
+    return std::unexpected(std::move(refusal));
   }
   return check_parent_xattr(bin, op.xdata, origin);
 }

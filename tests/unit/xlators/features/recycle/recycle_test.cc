@@ -175,35 +175,53 @@ TEST_F(RecycleTest, KeepsAnOpenFileThatIsEmptyOnOneBrick) {
   });
 }
 
-TEST_F(RecycleTest, FailedDeletionsLeaveOneLinkAndASuccessfulOneTakesItsPlace) {
+TEST_F(RecycleTest, AnInterruptedDeletionLeavesNoLinkInTheBin) {
   run("2x3", [&] {
     App app = mount_with_gate("a"), other = mount("b", "off");
     app.create(app.name("f"), "data");
-    for (int i = 0; i < 3; ++i) {
-      // The link is made, and the outcome of the unlink that follows it is unknown.
-      gate_of(app).before = [is_first = true](std::string_view fop) mutable {
-        if (fop == "rename") return Errno::busy;
-        return fop == "unlink" && std::exchange(is_first, false) ? Errno::notconn : Errno::ok;
-      };
-      EXPECT_FALSE(app.attempt(Unlink{.loc = app.name("f")}));
-      EXPECT_EQ(other.stat("f").nlink, 2U);
-    }
-    other.send(Unlink{.loc = other.name("f")});
-    EXPECT_EQ(kept(other), std::vector<std::string>{"f f"});
+    app.send(Link{.from = app.at("f"), .to = app.name("g")});
+    gate_of(app).before = [](std::string_view fop) {
+      return fop == "unlink" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(app.attempt(Unlink{.loc = app.name("f")}));
+    EXPECT_EQ(other.stat("f").nlink, 2U);
+    for (const char* name : {"f", "g"}) other.send(Unlink{.loc = other.name(name)});
+    EXPECT_EQ(kept(other), (std::vector<std::string>{"f g", "l f", "l f"}));
   });
 }
 
-TEST_F(RecycleTest, KeepsAFileThatGetsTheNameBetweenTheLinkAndTheUnlink) {
+TEST_F(RecycleTest, KeepsAFileWhoseTwoNamesAreDeletedAtOnce) {
+  run("4+2", [&] {
+    App one = mount("a", "off"), other = mount("b", "off");
+    for (const char* name : {"d", "e"}) one.mkdir(one.name(name));
+    network.faults.delay_min = 1ms;
+    constexpr std::size_t files = 8;
+    for (std::size_t i = 0; i < files; ++i) {
+      const Loc first = one.name("d/f"), second = other.name("e/f");
+      one.create(first, "data");
+      other.send(Link{.from = other.at("d/f"), .to = second});
+      this_fiber::sleep_for(3s);
+      Nursery beside;
+      beside.spawn([&] { one.send(Unlink{.loc = first}); });
+      other.send(Unlink{.loc = second});
+      beside.join();
+    }
+    EXPECT_EQ(std::ranges::count(kept(one), "f f"), std::ptrdiff_t{files});
+  });
+}
+
+TEST_F(RecycleTest, KeepsAFileThatGetsTheNameBetweenTheRecordAndTheUnlink) {
   run("replica3", [&] {
     App app = mount_with_gate("a"), other = mount("b", "off");
     app.create(app.name("f"), "first");
+    app.send(Link{.from = app.at("f"), .to = app.name("link")});
     other.create(other.name("new"), "second");
     const Loc second = other.at("new");
     bool has_raced = false;
     gate_of(app).before = [&](std::string_view fop) {
       if (fop == "unlink" && !std::exchange(has_raced, true))
         other.send(Rename{.from = other.name("new"), .to = other.name("f")});
-      return fop == "rename" ? Errno::busy : Errno::ok;
+      return Errno::ok;
     };
     app.send(Unlink{.loc = app.name("f")});
     gate_of(app).before = {};
