@@ -33,7 +33,7 @@ cli_sources = files(
   'commands/programs.cc', 'commands/volume_check.cc',
   'commands/volume_class.cc',
   'commands/services/console.cc', 'render/document.cc',
-  'commands/peer_ok_to_stop.cc',
+  'commands/peer_ok_to_stop.cc', 'commands/services/volume_salvage.cc',
 )
 cli_deps = [cli_protocol_dep, volfiles_dep, libxml2_dep, libedit_dep, fmt_dep]
 cli_lib = static_library('ashlar-cli', cli_sources, command_table,

@@ -15,6 +15,7 @@
 #include "glusterd/quota/quotas.h"
 #include "glusterd/recycle/recycle.h"
 #include "glusterd/s3/s3.h"
+#include "glusterd/salvage/salvage.h"
 #include "glusterd/snapshots/snapshots.h"
 #include "glusterd/spares/spares.h"
 
@@ -39,6 +40,7 @@ void add_features(Services& services) {
   add_feature<Bitrot>(services);
   add_feature<ChangeJournals>(services);
   add_feature<RecycleBins>(services);
+  add_feature<Salvage>(services);
   add_feature<S3Gateways>(services);
   add_feature<Profiles>(services);
   add_feature<Quotas>(services);

@@ -87,6 +87,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'console/listener.cc', 'health/lagging_bricks.cc',
   'health/ok_to_stop.cc', 'health/stop_verdict.cc', 'health/thin_arbiter.cc',
   'pool/channels.cc', 'commands/checks/existing_files.cc', 'handlers/peer_rename.cc',
+  'salvage/volume_salvage.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -104,6 +104,7 @@ std::span<const Command> volume_qos_commands();
 std::span<const Command> volume_quota_commands();
 std::span<const Command> volume_s3_commands();
 std::span<const Command> volume_provisioner_commands();
+std::span<const Command> volume_salvage_commands();
 std::span<const Command> volume_spare_commands();
 std::span<const Command> volume_maintenance_commands();
 std::span<const Command> volume_view_commands();

@@ -84,33 +84,17 @@ std::vector<std::string> WordTree::completions(Args before, std::string_view pre
 }
 
 WordTree::WordTree() {
-  for (const std::span<const Command> group : {doctor_commands(),
-                                               health_commands(),
-                                               console_commands(),
-                                               global_commands(),
-                                               peer_commands(),
-                                               peer_setting_commands(),
-                                               peer_stop_commands(),
-                                               snapshot_commands(),
-                                               snapshot_config_commands(),
-                                               system_commands(),
-                                               volume_audit_commands(),
-                                               volume_bitrot_commands(),
-                                               volume_brick_commands(),
-                                               volume_check_commands(),
-                                               volume_class_commands(),
-                                               volume_feature_commands(),
-                                               volume_heal_commands(),
-                                               volume_lifecycle_commands(),
-                                               volume_option_commands(),
-                                               volume_profile_commands(),
-                                               volume_maintenance_commands(),
-                                               volume_spare_commands(),
-                                               volume_view_commands(),
-                                               volume_quota_commands(),
-                                               volume_s3_commands(),
-                                               volume_provisioner_commands(),
-                                               volume_qos_commands()})
+  for (const std::span<const Command> group :
+       {doctor_commands(),         health_commands(),         console_commands(),
+        global_commands(),         peer_commands(),           peer_setting_commands(),
+        peer_stop_commands(),      snapshot_commands(),       snapshot_config_commands(),
+        system_commands(),         volume_audit_commands(),   volume_bitrot_commands(),
+        volume_brick_commands(),   volume_check_commands(),   volume_class_commands(),
+        volume_feature_commands(), volume_heal_commands(),    volume_lifecycle_commands(),
+        volume_option_commands(),  volume_profile_commands(), volume_maintenance_commands(),
+        volume_salvage_commands(), volume_spare_commands(),   volume_view_commands(),
+        volume_quota_commands(),   volume_s3_commands(),      volume_provisioner_commands(),
+        volume_qos_commands()})
     for (const Command& command : group) commands_.push_back(&command);
 }
 

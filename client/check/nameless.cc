@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/check/lost_found.h"
 
 namespace ashlar::fsck {
@@ -142,6 +143,10 @@ class NamelessFile {
     if (!file || copies.rival) finding.remedy = Remedy::purge;
     if (mode_ == Mode::report) return finding;
     if (finding.remedy == Remedy::repair) return link(finding);
+    if (!file && !copies.rival) {
+      TRY(finding.action, save_restored_replicas(copies, finding));
+      if (!finding.action.empty()) return remove(copies, finding, Mode::purge);
+    }
     if (file && file->is_regular() && !copies.is_linkto) {
       TRY(finding.action, save_unless_identical(*file, *copies.rival, finding));
       TRY(const std::optional<Iatt> now, read_attributes(copies));
@@ -186,6 +191,29 @@ class NamelessFile {
     TRY(const LostFound lost_found, LostFound::open(volume_.distribute(), volume_.call()));
     TRY(const std::string path, lost_found.save(data, inode_->gfid().text(), finding));
     return "copied to " + path;
+  }
+
+  /// A link needs a quorum, so fewer replicas that were restored from salvage are copied. Returns
+  /// the action, which is empty if there are none.
+  Result<std::string> save_restored_replicas(const Copies& copies, const Finding& finding) {
+    std::vector<FileRange> replicas;
+    bool is_restored = false;
+    for (const Brick* brick : copies.nameless) {
+      if (!brick->set || brick->set->type() != "cluster/replicate") return "";
+      Lookup look{.loc = Loc::of(inode_)};
+      look.xdata.set_uint(found_as_xattr, 0);
+      TRY(const Lookup::Reply found, send(*brick->xlator, volume_.call(), std::move(look)));
+      is_restored |= found.xdata.get_text(found_as_xattr) == salvage::restored_label;
+      if (found.stat.size > 0) replicas.push_back({*brick->xlator, inode_, 0, found.stat.size});
+    }
+    std::string action;
+    if (!is_restored) return action;
+    TRY(const LostFound lost_found, LostFound::open(volume_.distribute(), volume_.call()));
+    for (const FileRange& replica : replicas) {
+      TRY(const std::string path, lost_found.save(replica, inode_->gfid().text(), finding));
+      action += (action.empty() ? "copied to " : " and ") + path;
+    }
+    return action;
   }
 
   /// Each brick checks again that the file has no name and is not open.

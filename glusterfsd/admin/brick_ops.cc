@@ -19,6 +19,8 @@
 #include "glusterfsd/admin/quota_ops.h"
 #include "glusterfsd/admin/rebalance_ops.h"
 #include "glusterfsd/admin/snapshot_ops.h"
+#include "protocol/brick/salvage_requests.h"
+#include "protocol/check/messages.h"
 #include "protocol/georep.h"
 #include "protocol/journal.h"
 #include "protocol/json/bytes.h"
@@ -70,6 +72,22 @@ Result<Json> answer_blame(Graph& graph, const Json& question) {
   return Json{{"has_noted", true}};
 }
 
+Result<Json> answer_salvage(Graph& graph, const Json& question) {
+  const std::optional<Gfid> gfid = Gfid::parse(question.at("gfid").get<std::string>());
+  if (!gfid) return fail(Errno::inval, "brick", "the request has an invalid gfid");
+  const salvage::Request request{question.at("verb").get<salvage::Verb>(), *gfid,
+                                 question.at("text")};
+  TRY(const salvage::Reply reply,
+      fsck::ask<salvage::Reply>(brick_xlator(graph), {}, salvage::control_ipc, request));
+  Json copies = Json::array();
+  for (const salvage::Copy& copy : reply.copies)
+    copies.push_back({{"gfid", copy.gfid.text()},
+                      {"removed_s", copy.removed_s},
+                      {"bytes", copy.bytes},
+                      {"path", copy.path}});
+  return Json{{"count", reply.count}, {"copies", std::move(copies)}};
+}
+
 struct RequestHandler {
   msg::BrickOpProc procedure;
   std::string_view action;  ///< Empty for all remaining actions of the procedure.
@@ -118,6 +136,7 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
       {msg::brick_operation, "blame", answer_blame},
       {msg::brick_operation, "clear-locks", answer_clear_locks},
       {msg::brick_operation, "quota", answer_quota_question},
+      {msg::brick_operation, "salvage", answer_salvage},
       {msg::brick_operation, "snapshot", answer_snapshot_question},
       {msg::brick_operation, "recycle",
        [](Graph& graph, const Json&) {

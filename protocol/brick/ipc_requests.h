@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
@@ -95,6 +96,7 @@ inline constexpr auto table = [] {
       {recovery_keys::trim_recent_ipc, "trim recent changes", heal_daemon},
       {recycle::status_ipc, "recycle bin status", own_process},
       {s3::status_ipc, "gateway status", own_process},
+      {salvage::control_ipc, "control salvage", own_process},
       {seal::set_ipc, "seal brick", trusted_client},
       {strays::set_aside_ipc, "set stray aside", any_client},  // every client heals names
       {thin_arbiter_report::ipc, "report thin arbiter", any_client},

@@ -201,6 +201,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume s3 <VOLNAME> {enable [port <PORT>] | disable | status | key list | "
       "key remove <NAME> | key add <NAME> uid <UID> gid <GID> [groups <GID,...>] "
       "[create-buckets] [read-only]}",
+      "volume salvage <VOLNAME> {list [<TEXT>] | restore <GFID> | purge [<GFID>]}",
       "volume set {help|help-xml}",
       "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};
   const std::vector<std::string> global = {

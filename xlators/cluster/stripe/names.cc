@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/stripe/stripe.h"
@@ -328,11 +329,23 @@ Result<typename F::Reply> Stripe::change_names(Call& caller, const F& op,
   return reply;
 }
 
+namespace {
+
+/// Returns the xdata with which salvage treats the other pieces as it treats the first.
+Dict like_first_piece(const Call& call, const Dict& request) {
+  Dict xdata;
+  xdata.set_int(salvage::repair_key, salvage::is_repair(call, request) ? 1 : 0);
+  return xdata;
+}
+
+}  // namespace
+
 /// cost  4 round trips; 5 for a file of more than one chunk
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
+  const Unlink piece{.loc = op.loc, .xdata = like_first_piece(call, op.xdata)};
   return change_names(call, op, {op.loc},
                       [&](Call own, std::size_t child, const auto&) -> Result<Void> {
-                        TRY_VOID(group_.wind(child, own, Unlink{.loc = op.loc}));
+                        TRY_VOID(group_.wind(child, own, piece));
                         return Void{};
                       });
 }
@@ -348,11 +361,13 @@ Result<Rmdir::Reply> Stripe::fop(Call& call, Rmdir& op) {
 Result<Rename::Reply> Stripe::fop(Call& call, Rename& op) {
   Rename unconditional = op;  // the first child alone decides
   unconditional.xdata.erase(replace_condition::key);
+  const Dict xdata = like_first_piece(call, op.xdata);
+  unconditional.xdata.merge(xdata);
   const auto follow = [&](Call own, std::size_t child, const Rename::Reply& first) -> Result<Void> {
     const Loc name = Loc::of(op.to.parent, op.to.name);
     if (!first.stat.is_regular() && !first.stat.is_dir()) {
       // A special file or a symbolic link may replace a file that has pieces.
-      TRY_VOID(group_.wind(child, own, Unlink{.loc = name}));
+      TRY_VOID(group_.wind(child, own, Unlink{.loc = name, .xdata = xdata}));
       return Void{};
     }
     const Result<Rename::Reply> done = group_.wind(child, own, unconditional);

@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/superseded.h"
 
@@ -181,6 +182,7 @@ Result<FullRecord> Bin::read_record(const Iatt& file) {
 }
 
 Result<Void> Bin::remove(const Loc& name, Dict xdata) {
+  salvage::exempt(xdata);
   TRY_VOID(unless_gone(files().send(Unlink{.loc = name, .xdata = std::move(xdata)})));
   return Void{};
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/settle_name_key.h"
 #include "protocol/lookup_keys.h"
@@ -323,6 +324,7 @@ Result<bool> Removals::remove_locked(const Gfid& file) {
     ++removed_files_;
   }
   Unlink op{.loc = loc};
+  salvage::exempt(op.xdata);
   op.xdata.set_int(keys::internal_fop, 1);
   TRY_VOID(unless_gone(owner_.next(call, op)));
   kept_since_.erase(file);

@@ -7,6 +7,7 @@
 #include <charconv>
 
 #include "core/invariant.h"
+#include "protocol/brick/salvage.h"
 #include "protocol/caller_flags.h"
 #include "protocol/classes/keys.h"
 #include "protocol/delegation.h"
@@ -175,6 +176,7 @@ Result<std::uint64_t> Store::remove(const Call& caller, const Gfid& file, std::u
     const auto removed = parallel(batch, [&](std::uint64_t index) -> Result<std::uint64_t> {
       forget(file, index);
       Unlink op{.loc = Loc::of(directory(), shard_name(file, index))};
+      salvage::exempt(op.xdata);
       op.xdata.set_uint(keys::get_file_block_count, 1);
       op.xdata.set_int(keys::iatt_in_xattr, 1);
       op.xdata.set_int(keys::internal_fop, 1);

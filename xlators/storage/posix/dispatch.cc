@@ -9,6 +9,7 @@
 #include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
@@ -59,6 +60,18 @@ std::optional<std::uint64_t> offset_of_overwrite(const F& op) {
   return frees_all_blocks ? std::nullopt : std::optional(range->begin);
 }
 
+/// The most space that the fop's data can take. An undo log can double that of a write.
+template <class F>
+std::uint64_t bytes_to_allocate(const F& op) {
+  constexpr std::uint64_t bytes_max = std::uint64_t{1} << 56;  // so that sums do not overflow
+  if constexpr (AnyOf<F, Write, Put>)
+    return 2 * op.data.size();
+  else if constexpr (AnyOf<F, Fallocate, Zerofill, CopyFileRange>)
+    return std::min<std::uint64_t>(op.size, bytes_max);
+  else
+    return 0;
+}
+
 template <class F>
 std::string describe_object(const F& op) {
   if constexpr (LocFop<F>) {
@@ -85,12 +98,22 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   } else if constexpr (InodeWrite<F>) {
     if (op.loc.inode) record_change_of(*op.loc.inode, nullptr);
   }
+  [[maybe_unused]] const std::uint64_t new_bytes = bytes_to_allocate(op);
   if constexpr (WritesToDisk<F>) {
     const Shield shield;
     change_permits_.acquire();
+    bytes_in_flight_ += new_bytes;
+    // Salvage yields beforehand, because not every fop can be repeated after ENOSPC.
+    if (brick_->salvage().files() > 0)
+      offload_brief([this, wanted = bytes_in_flight_, settings = settings_] {
+        brick_->salvage().make_room(wanted, *settings);
+      });
   }
   Result<typename F::Reply> reply = serve_and_sync(call, op);
-  if constexpr (WritesToDisk<F>) change_permits_.release();
+  if constexpr (WritesToDisk<F>) {
+    bytes_in_flight_ -= new_bytes;
+    change_permits_.release();
+  }
   if (scrubber_) scrubber_->settle_damage();
   // ENXIO is the answer of a SEEK that finds no more data.
   if (reply || (std::same_as<F, Seek> && reply.error() == Errno::nxio)) report_damage(op, reply);

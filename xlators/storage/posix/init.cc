@@ -1,5 +1,5 @@
 // Start, stop and reconfiguration of the brick, and its background tasks: writing times, checking
-// the reserve, and emptying the landfill.
+// the reserve, emptying the landfill, and expiring salvage.
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -9,6 +9,7 @@
 #include "core/usable_space.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
@@ -69,11 +70,13 @@ Result<Void> Posix::init() {
                         .mandate_attribute = options.mandate_attribute,
                         .uid = options.brick_uid,
                         .gid = options.brick_gid,
-                        .checksum_generation = generation},
+                        .checksum_generation = generation,
+                        .now_s = [own = &lane()] { return own->wall_time().sec; }},
                        log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);
+  brick_->salvage().set_period(options.salvage_time.count);
   if (const Result<Void> loaded = load_losses(); !loaded)
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",
                                                   brick_->path(), describe(loaded.error())));
@@ -120,6 +123,7 @@ Result<Void> Posix::reconfigure(const OptionMap& map) {
       options.brick_uid != now.brick_uid || options.brick_gid != now.brick_gid;
   TRY_VOID(apply(std::move(options)));
   if (scrubber_) scrubber_->configure(settings_->options);
+  if (brick_) brick_->salvage().set_period(settings_->options.salvage_time.count);
   if (owner_changes) {
     const auto id = [](std::int64_t value) {
       return value < 0 ? ~0u : static_cast<std::uint32_t>(value);
@@ -233,9 +237,10 @@ void Posix::reserve_loop() {
 }
 
 void Posix::janitor_loop() {
+  std::vector<Gfid> removed;
   // An object whose only name is in the landfill loses its handle too. A file with other names
   // loses only its back reference to this one.
-  auto forget = [this](int dirfd, const char* entry, const struct stat& st) {
+  auto forget = [&](int dirfd, const char* entry, const struct stat& st) {
     Result<Gfid> gfid = read_gfid(Node::of_name(dirfd, entry));
     if (!gfid) return;
     const bool is_last_link = !S_ISDIR(st.st_mode) && st.st_nlink <= 2;
@@ -245,6 +250,11 @@ void Posix::janitor_loop() {
       is_dangling = !opened && !is_storage_error(opened.error().code);
     }
     if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle is harmless
+    if (is_last_link) {
+      removed.push_back(*gfid);
+      if (const auto kept = brick_->salvage().keep(Node::of_name(dirfd, entry), *gfid); !kept)
+        log_.error("cannot move <gfid:{}> to salvage: {}", gfid->text(), describe(kept.error()));
+    }
     if (!is_last_link && !S_ISDIR(st.st_mode)) remove_back_ref_below(*brick_, dirfd, entry, st);
     ++brick_->repairs();
   };
@@ -256,6 +266,14 @@ void Posix::janitor_loop() {
         log_.warning("cannot empty {}/.glusterfs/landfill: {}; trying again", brick_->path(),
                      describe(purged));
     }
+    // A cached descriptor would keep a file in salvage reachable.
+    for (const Gfid& gfid : std::exchange(removed, {}))
+      if (const InodePtr inode = inodes().find(gfid)) fds_.drop(object_of(*inode));
+    const auto trim = [this, settings = settings_] {
+      brick_->salvage().expire();
+      brick_->salvage().make_room(0, *settings);
+    };
+    if (brick_->salvage().files() > 0) offload(trim, Priority::least);
     settings_changed_.wait(lane().now() + seconds(settings_->options.janitor_sleep.count));
   }
 }

@@ -44,6 +44,7 @@ struct Options {
   bool is_scrub_paused = false;
   std::string scrub_throttle = "lazy";
   std::string scrub_frequency = "biweekly";
+  Seconds salvage_time{604800};
 
   static constexpr auto keys = std::tuple{
       key("directory", &Options::directory, "The brick directory"),
@@ -105,6 +106,9 @@ struct Options {
           .one_of("lazy|normal|aggressive"),
       key("ashlar.scrub-frequency", &Options::scrub_frequency, "How often all files are verified")
           .one_of("minute|hourly|daily|weekly|biweekly|monthly"),
+      key("ashlar.salvage-time", &Options::salvage_time,
+          "Seconds for which files that a repair has removed are kept")
+          .range(0, 1e9),
   };
 };
 

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
@@ -81,10 +82,7 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   fds_.drop(object);
   if (object.is_dying) writeback_errors_.record_removal(object.gfid());
   auto remove = [brick = brick_.get(), gfid = inode.gfid(), fd = std::move(descriptor)]() mutable {
-    ::unlinkat(brick->unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
-    struct stat st;
-    if (brick->checksums().epochs().is_enabled() && brick->handle(gfid).stat(st) == Errno::noent)
-      brick->checksums().remove(gfid);
+    brick->release_unlinked(gfid);
     fd = Descriptor();
   };
   // Freeing a big file's blocks takes long.
@@ -247,6 +245,7 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(op);
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
+  if (op.op == salvage::control_ipc) return serve_salvage(op);
   if (op.op == lag::probe_disk_ipc) return await_disk_progress();
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
   if (lost_writes::is_query(op) || op.op == lost_writes::make_final_ipc)

@@ -391,6 +391,8 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve_check(const Ipc& op);
   Result<Ipc::Reply> serve_probe(const Ipc& op, std::int64_t now_s);
   Result<std::optional<fsck::Finding>> examine_while_paused(const fsck::Examination& request);
+  // salvage/requests.cc
+  Result<Ipc::Reply> serve_salvage(const Ipc& op);
   // recent/listing.cc
   /// Returns nothing if the request is not about the index of recent changes.
   std::optional<Result<Ipc::Reply>> serve_recent(const Ipc& op);
@@ -524,6 +526,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;
   Semaphore change_permits_{changes_max};
+  std::uint64_t bytes_in_flight_ = 0;  ///< The space that the running changes may allocate.
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;

@@ -17,6 +17,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/brick/salvage.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/entry_keys.h"
 #include "protocol/fops/file_client.h"
@@ -149,6 +150,7 @@ Result<Void> RemoveFops::remove_hidden_files(Call& call, const Unlink& op, const
     Unlink hidden{.loc = Loc::of(op.loc.parent, op.loc.name), .xdata = op.xdata};
     hidden.xdata.erase(replace_condition::key);
     hidden.xdata.erase(unlink_keys::durable_unlink);
+    hidden.xdata.set_int(salvage::repair_key, 1);  // the application has not seen this file
     file_lock::ignore_holder(hidden.xdata);
     const Result<Unlink::Reply> removed = at(child, call, hidden);
     if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());

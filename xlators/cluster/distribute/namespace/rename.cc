@@ -31,6 +31,7 @@
 #include <algorithm>
 #include <array>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/cluster/before_setxattr.h"
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
@@ -86,6 +87,7 @@ struct RenameFops::FileRename {
   Rename linkto() const {
     Rename request = data();
     request.xdata.clear();
+    salvage::exempt(request.xdata);
     request.xdata.set_text(keys::internal_fop, "yes");
     // The condition travels with the commit point. A linkto file has the gfid of its file.
     if (const auto expected = replace_condition::expected_in(op.xdata); expected && needs_link())
@@ -470,6 +472,7 @@ Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const FileRename& 
 Result<Void> RenameFops::drop_name(Call& call, const Loc& name, Child child) {
   Call root = as_root(call);
   Unlink op{.loc = name};
+  salvage::exempt(op.xdata);
   op.xdata.set_text(keys::internal_fop, "yes");
   const Result<Unlink::Reply> removed = at(child, root, op);
   if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/caller_flags.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
@@ -93,6 +94,7 @@ Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name,
 
 Result<Void> Files::remove_own(const InodePtr& directory, std::string_view name) const {
   Unlink op{.loc = Loc::of(directory, name)};
+  salvage::exempt(op.xdata);
   op.xdata.set_int(recycle::bypass_key, 1);
   TRY_VOID(unless_gone(send(std::move(op))));
   return Void{};

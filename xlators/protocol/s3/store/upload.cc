@@ -10,6 +10,7 @@
 #include <limits>
 
 #include "core/check.h"
+#include "protocol/brick/salvage.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
@@ -294,6 +295,7 @@ Result<Void> Upload::remove() const {
     }));
   own.prune(key_.parents());
   Unlink op{.loc = Loc::of(state_directory_, id_)};
+  salvage::exempt(op.xdata);
   op.xdata.set_int(recycle::bypass_key, 1);
   op.xdata.set_int(unlink_keys::durable_unlink, 1);
   TRY_VOID(state_files_.send(std::move(op)));

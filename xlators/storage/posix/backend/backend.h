@@ -28,6 +28,7 @@
 namespace ashlar::posix {
 
 class Checksums;
+class Salvage;
 
 /// Shared, so that work in flight keeps a descriptor open that the cache has evicted.
 using SharedFd = std::shared_ptr<const Descriptor>;
@@ -155,10 +156,20 @@ struct BrickConfig {
   std::int64_t uid = -1, gid = -1;
   /// Set if the brick keeps checksums: a random number, for Epochs::enable.
   std::optional<std::uint32_t> checksum_generation;
+  std::function<std::int64_t()> now_s = {};  ///< Returns the seconds since 1970, on any thread.
+};
+
+/// The only name of a file, which a request is about to remove or replace.
+struct LastName {
+  Node node;
+  Gfid gfid;
+  const struct stat& st;
+  bool is_open = false;
+  bool is_repair = false;  ///< See salvage::is_repair.
 };
 
 /// The open brick directory and its handles. Immutable after open(), except for the change records,
-/// the undo logs, the checksums and the change counter.
+/// the undo logs, the checksums, salvage and the change counter.
 class Brick {
  public:
   /// Checks the brick directory and prepares .glusterfs. Blocks.
@@ -178,6 +189,7 @@ class Brick {
   ChangeRecords& changes() const { return *changes_; }
   UndoLogs& undo_logs() const { return *undo_logs_; }
   Checksums& checksums() const { return *checksums_; }
+  Salvage& salvage() const { return *salvage_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
   /// Counts the handles that were added or removed without a request to do so. Quota accounting
@@ -203,10 +215,12 @@ class Brick {
   Node handle(const Gfid& gfid) const;
   std::string handle_path(const Gfid& gfid) const;
   Node unlinked(const Gfid& gfid) const;
+  /// Creates the directory of the gfid's handle if it is missing.
+  Errno make_second_level(const Gfid& gfid) const;
   /// Opens the file by its handle, or else among the unlinked files. A failure sets errno.
   Descriptor open_file(const Gfid& gfid, int flags) const;
   /// Hard-links the object `name` in `dirfd`, whose attributes are `st`, to its handle.
-  /// A handle whose object has no name, as a power loss can leave one, is replaced.
+  /// A handle whose object has no name, as a power loss can leave one, moves to salvage.
   /// errors  exist: the handle belongs to another object
   /// cost  1 syscall; 3 when the second-level directory is new
   Result<Void> link_handle(int dirfd, const char* name, const Gfid& gfid, dev_t dev,
@@ -225,13 +239,13 @@ class Brick {
                                   bool has_moved) const;
   /// Also succeeds if there was no handle. Removes the object's checksums too. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
-  /// Call this before a file loses its last name. Removes the handle or, if the file is open, moves
-  /// the handle to the unlink directory.
-  /// cost  1 syscall
-  Errno retire_handle(const Gfid& gfid, bool is_open) const;
-  /// Undoes retire_handle when the name, whose attributes are `st`, stays. cost  1 syscall
-  Result<Void> restore_handle(const Gfid& gfid, bool is_open, int dirfd, const std::string& name,
-                              const struct stat& st) const;
+  /// Removes the file's handle, and then calls `remove_name`, which returns as a system call does.
+  /// An open file stays in the unlink directory. Salvage gets the file of a repair.
+  /// cost  1 syscall besides `remove_name`; about 10 for a file that is kept
+  Errno remove_last_name(const LastName& file, const Log& log,
+                         const std::function<int()>& remove_name) const;
+  /// Frees a file in the unlink directory, or moves it to salvage if a repair has removed it.
+  void release_unlinked(const Gfid& gfid) const;
   /// Gives a name and a handle back to a file that was unlinked while open. Linkto files stay
   /// unlinked, because their data is elsewhere.
   /// cost  6 syscalls and 1 for each name that the file had; 1 if there is no such file
@@ -267,7 +281,8 @@ class Brick {
   Result<Void> own_root();
   void begin_cache_epoch(const Log& log);
   Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
-  Errno make_second_level(const Gfid& gfid) const;
+  Errno retire_handle(const Gfid& gfid, bool is_held) const;
+  Result<Void> restore_handle(const LastName& file, bool is_held) const;
 
   BrickConfig config_;
   Descriptor root_;
@@ -285,6 +300,7 @@ class Brick {
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
   std::unique_ptr<Checksums> checksums_;
+  std::unique_ptr<Salvage> salvage_;
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls

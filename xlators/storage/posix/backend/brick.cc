@@ -13,6 +13,7 @@
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/recent/recent_index.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 namespace {
@@ -223,6 +224,11 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     const Errno code = last_errno();
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
+  salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
+  if (const Result<Void> loaded = salvage_->load(); !loaded)
+    return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +
+                                         because(loaded.error().code) +
+                                         "; repair the file system or remove that directory");
   // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned =
       remove_tree(unlink_.get(), ".", false, {},

@@ -7,6 +7,7 @@
 
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/checksums/checksums.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 namespace {
@@ -100,6 +101,7 @@ Result<Void> Brick::link_handle(int dirfd, const char* name, const Gfid& gfid, d
     return fail(last_errno());
   if (st.st_dev == dev && st.st_ino == ino) return Void{};
   if (st.st_nlink == 1 && !S_ISLNK(st.st_mode)) {
+    TRY_VOID(salvage_->keep(handle(gfid), gfid));
     if (const Errno removed = remove_handle(gfid); removed != Errno::ok) return fail(removed);
     if (link() != 0) return fail(last_errno());
     return Void{};
@@ -174,8 +176,8 @@ Errno Brick::remove_handle(const Gfid& gfid) const {
   return Errno::ok;
 }
 
-Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {
-  if (!is_open) return remove_handle(gfid);
+Errno Brick::retire_handle(const Gfid& gfid, bool is_held) const {
+  if (!is_held) return remove_handle(gfid);
   const std::string text = gfid.text();
   if (::renameat(first_level(gfid), HandleName(gfid).c_str(), unlink_dir(), text.c_str()) == 0 ||
       errno == ENOENT)
@@ -184,12 +186,46 @@ Errno Brick::retire_handle(const Gfid& gfid, bool is_open) const {
   return errno == ENOSPC || errno == EDQUOT ? remove_handle(gfid) : last_errno();
 }
 
-Result<Void> Brick::restore_handle(const Gfid& gfid, bool is_open, int dirfd,
-                                   const std::string& name, const struct stat& st) const {
-  if (is_open && ::renameat(unlink_dir(), gfid.text().c_str(), first_level(gfid),
+Result<Void> Brick::restore_handle(const LastName& file, bool is_held) const {
+  const Gfid& gfid = file.gfid;
+  if (is_held && ::renameat(unlink_dir(), gfid.text().c_str(), first_level(gfid),
                             HandleName(gfid).c_str()) == 0)
     return Void{};
-  return link_handle(dirfd, name.c_str(), gfid, st.st_dev, st.st_ino);
+  return link_handle(file.node.dirfd(), file.node.name(), gfid, file.st.st_dev, file.st.st_ino);
+}
+
+/// A crash between the steps leaves a name without a handle, which a lookup repairs, and never a
+/// handle without a name, whose space would leak. A file passes through the unlink directory on its
+/// way to salvage, because every release empties that directory when it starts. A file that keeps
+/// its name in a crash is thus left with no surplus link.
+Errno Brick::remove_last_name(const LastName& file, const Log& log,
+                              const std::function<int()>& remove_name) const {
+  const Gfid& gfid = file.gfid;
+  // An earlier file with this gfid may still be open, and would be replaced.
+  if (!salvage_->collect(gfid)) return Errno::io;
+  const Result<bool> is_kept = file.is_repair ? salvage_->mark(file.node, file.st, gfid) : false;
+  if (!is_kept) return is_kept.error().code;
+  if (*is_kept && lacks_handle(file.st))
+    if (const Result<Void> linked = restore_handle(file, false); !linked)
+      log.warning("cannot keep {} in salvage: {}", file.node.name(), describe(linked.error()));
+  const bool is_held = file.is_open || *is_kept;
+  Errno outcome = retire_handle(gfid, is_held);
+  if (outcome == Errno::ok && remove_name() != 0) {
+    outcome = last_errno();
+    if (const Result<Void> undone = restore_handle(file, is_held); !undone)
+      log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
+                file.node.name(), describe(undone.error()));
+  }
+  if (*is_kept && (outcome != Errno::ok || !file.is_open)) release_unlinked(gfid);
+  return outcome;
+}
+
+void Brick::release_unlinked(const Gfid& gfid) const {
+  if (salvage_->collect(gfid))
+    ::unlinkat(unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
+  struct stat st;
+  if (checksums_->epochs().is_enabled() && handle(gfid).stat(st) == Errno::noent)
+    checksums_->remove(gfid);
 }
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick
@@ -206,7 +242,7 @@ Result<Void> Brick::relink(const Gfid& gfid, int dirfd, const std::string& name)
     ::unlinkat(dirfd, name.c_str(), 0);
     return linked;
   }
-  ::unlinkat(unlinked_file.dirfd(), unlinked_file.name(), 0);  // the last close may have removed it
+  release_unlinked(gfid);
   return Void{};
 }
 

@@ -8,8 +8,10 @@
 #include <set>
 
 #include "protocol/brick/handle_walk.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/check/lost_found.h"
 #include "protocol/cluster/shard_sizes.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 namespace {
@@ -45,14 +47,6 @@ Result<Handle> read_handle(const Brick& brick, const Gfid& gfid) {
   handle.state = opened ? Handle::State::directory : Handle::State::dangling;
   handle.directory = opened.value_or(nullptr);
   return handle;
-}
-
-/// A sharded file is not empty if its size xattr says otherwise.
-Result<bool> is_empty_file(const Node& node, const struct stat& st) {
-  if (!S_ISREG(st.st_mode) || st.st_size > 0) return false;
-  const Result<std::string> sizes = node.get_xattr(std::string(shard::sizes_key.text).c_str());
-  if (!sizes && sizes.error() != Errno::nodata) return std::unexpected(sizes.error());
-  return !sizes || sizes->starts_with(std::string(sizeof(std::uint64_t), '\0'));
 }
 
 std::string entry_path(const Brick& brick, const Gfid& parent, std::string_view name) {
@@ -284,6 +278,11 @@ Result<bool> remove_nameless(const Brick& brick, const Gfid& gfid, const Handle&
   TRY(const bool is_empty, is_empty_file(brick.handle(gfid), handle.st));
   if (mode == Mode::report || (mode == Mode::repair && !is_empty)) return false;
   if (is_open) return fail(Errno::busy, {}, "a client has the file open");
+  // A restored file has had its time in salvage.
+  const Node file = brick.handle(gfid);
+  if (file.get_xattr(std::string(fsck::found_as_xattr.text).c_str()).value_or("") !=
+      salvage::restored_label)
+    TRY_VOID(brick.salvage().keep(file, gfid));
   TRY_VOID(remove_handle_and_records(brick, gfid));
   return true;
 }
@@ -356,6 +355,19 @@ Result<Void> add_xattr_facts(const Brick& brick, const Node& node, fsck::Probe& 
 }
 
 }  // namespace
+
+Result<bool> is_empty_file(const Node& node, const struct stat& st) {
+  if (!S_ISREG(st.st_mode) || st.st_size > 0) return false;
+  const Result<std::string> sizes = node.get_xattr(std::string(shard::sizes_key.text).c_str());
+  if (!sizes && sizes.error() != Errno::nodata) return std::unexpected(sizes.error());
+  return !sizes || sizes->starts_with(std::string(sizeof(std::uint64_t), '\0'));
+}
+
+Result<std::string> last_path(const Brick& brick, const Node& file) {
+  fsck::Probe probe;
+  TRY_VOID(add_xattr_facts(brick, file, probe));
+  return probe.path;
+}
 
 fsck::ScanReply scan_handles(const Brick& brick, const fsck::ScanRequest& request,
                              std::int64_t now_s) {

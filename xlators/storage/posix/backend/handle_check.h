@@ -9,6 +9,12 @@
 
 namespace ashlar::posix {
 
+/// A sharded file is not empty if its size xattr says otherwise.
+Result<bool> is_empty_file(const Node& node, const struct stat& st);
+
+/// Returns a path that the file's back references record, even if it is gone, or an empty string.
+Result<std::string> last_path(const Brick& brick, const Node& file);
+
 /// Examines a few thousand handles and directory entries while the brick changes.
 fsck::ScanReply scan_handles(const Brick& brick, const fsck::ScanRequest& request,
                              std::int64_t now_s);

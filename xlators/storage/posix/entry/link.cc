@@ -4,6 +4,7 @@
 
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 
@@ -21,9 +22,11 @@ Errno replace_linkto(const Brick& brick, int dirfd, const std::string& name) {
   if (!is_linkto(st)) return Errno::exist;
   const Result<Gfid> gfid = read_gfid(node);
   if (!gfid && gfid.error() != Errno::nodata) return gfid.error().code;
-  if (gfid)
+  if (gfid) {
     if (const Errno removed = brick.remove_handle(*gfid); removed != Errno::ok) return removed;
-  return ::unlinkat(dirfd, name.c_str(), 0) == 0 ? Errno::ok : last_errno();
+    if (const Result<Void> kept = brick.salvage().keep(node, *gfid); !kept) return errno_of(kept);
+  }
+  return ::unlinkat(dirfd, name.c_str(), 0) == 0 || errno == ENOENT ? Errno::ok : last_errno();
 }
 
 /// Runs `make` again after removing a linkto file that stood in its way, if the request allows it.

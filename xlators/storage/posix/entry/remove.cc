@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/storage/posix/backend/back_refs.h"
@@ -127,19 +128,14 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     const bool has_handle = victim.object && !S_ISDIR(victim.st.st_mode);
     if (has_handle && victim.is_linked_elsewhere())
       remove_back_refs(settings, node, *victim.object, parent.gfid(), op.loc.name);
+    const auto remove_name = [&] { return ::unlinkat(parent.fd(), op.loc.name.c_str(), 0); };
     if (has_handle && !victim.is_linked_elsewhere()) {
-      const Errno taken = brick_->retire_handle(victim.gfid, victim.is_open);
-      if (taken != Errno::ok) return fail(taken, name(), "cannot remove the gfid handle");
-    }
-    if (::unlinkat(parent.fd(), op.loc.name.c_str(), 0) != 0) {
-      const Errno code = last_errno();
-      if (!has_handle || victim.is_linked_elsewhere()) return fail(code, name());
-      if (auto undone = brick_->restore_handle(victim.gfid, victim.is_open, parent.fd(),
-                                               op.loc.name, victim.st);
-          !undone)
-        log_.error("cannot undo the unlink of {}: {}; the next lookup by name recreates its handle",
-                   op.loc.name, describe(undone.error()));
-      return fail(code, name());
+      const LastName file{Node::of_name(parent.fd(), op.loc.name), victim.gfid, victim.st,
+                          victim.is_open, salvage::is_repair(call, op.xdata)};
+      const Errno removed = brick_->remove_last_name(file, log_, remove_name);
+      if (removed != Errno::ok) return fail(removed, name());
+    } else if (remove_name() != 0) {
+      return fail(last_errno(), name());
     }
     if (!victim.is_linked_elsewhere()) removal.confirm();
     Iatt after = before;

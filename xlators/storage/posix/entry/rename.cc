@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "protocol/brick/salvage.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
@@ -75,6 +76,7 @@ struct RenamePlan {
   const Brick& brick;
   const Settings& settings;
   const Log& log;
+  const Call& call;
   const Rename& op;
   int from_dir, to_dir;
   Gfid from_parent, to_parent;
@@ -131,25 +133,16 @@ void forget_victim(const RenamePlan& plan) {
         gfid.text(), describe(plan.op.from), describe(removed));
 }
 
-/// Removes a file's handle before its last name. A crash in between then leaves a name without a
-/// handle, which a lookup repairs, and never a handle without a name, whose space would leak.
 Errno replace_on_backend(const RenamePlan& plan) {
+  const auto move = [&] {
+    return ::renameat(plan.from_dir, plan.op.from.name.c_str(), plan.to_dir,
+                      plan.op.to.name.c_str());
+  };
+  if (!plan.ends_a_file()) return move() == 0 ? Errno::ok : last_errno();
   const Operand& victim = plan.victim;
-  if (plan.ends_a_file())
-    if (const Errno retired = plan.brick.retire_handle(victim.gfid, victim.is_open);
-        retired != Errno::ok)
-      return retired;
-  if (::renameat(plan.from_dir, plan.op.from.name.c_str(), plan.to_dir, plan.op.to.name.c_str()) ==
-      0)
-    return Errno::ok;
-  const Errno code = last_errno();
-  if (!plan.ends_a_file()) return code;
-  const Result<Void> undone = plan.brick.restore_handle(victim.gfid, victim.is_open, plan.to_dir,
-                                                        plan.op.to.name, victim.st);
-  if (!undone)
-    plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
-                   describe(plan.op.to), describe(undone.error()));
-  return code;
+  const LastName file{Node::of_name(plan.to_dir, plan.op.to.name), victim.gfid, victim.st,
+                      victim.is_open, salvage::is_repair(plan.call, plan.op.xdata)};
+  return plan.brick.remove_last_name(file, plan.log, move);
 }
 
 Errno rename_on_backend(RenamePlan& plan) {
@@ -277,8 +270,8 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
       (victim.is_dir() || victim.user_links() <= 1))
     replaced = inodes().intern(victim.gfid, victim.st.st_mode);
   victim.is_open = replaced && !victim.is_dir() && replaced->open_fds() > 0;
-  RenamePlan plan{*brick_,     settings,  log_,   op,     from_dir, to_dir,
-                  from.gfid(), to.gfid(), source, victim, object};
+  RenamePlan plan{*brick_, settings,    log_,      call,   op,     from_dir,
+                  to_dir,  from.gfid(), to.gfid(), source, victim, object};
   LastNameRemoval removal(*this, replaced ? &object_of(*replaced) : nullptr);
   struct stat st{};
   auto act = [&]() -> Result<Void> {

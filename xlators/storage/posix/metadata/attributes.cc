@@ -11,6 +11,7 @@
 #include "protocol/recycle.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 namespace {
@@ -204,6 +205,15 @@ Result<Statfs::Reply> Posix::serve(Call&, Statfs&) {
   return offload_brief([&]() -> Result<Statfs::Reply> {
     struct statvfs st;
     if (::fstatvfs(brick_->root(), &st) != 0) return fail(last_errno(), name());
+    // Salvage yields to every write, so its space counts as free.
+    const std::uint64_t kept_blocks = std::min<std::uint64_t>(
+        st.f_frsize ? brick_->salvage().bytes() / st.f_frsize : 0, st.f_blocks - st.f_bfree);
+    const auto kept_files =
+        std::min<std::uint64_t>(brick_->salvage().files(), st.f_files - st.f_ffree);
+    st.f_bfree += kept_blocks;
+    st.f_bavail += kept_blocks;
+    st.f_ffree += kept_files;
+    st.f_favail += kept_files;
     const std::uint64_t reserved = reserved_blocks(st, settings);
     Statfs::Reply reply;
     Statvfs& out = reply.statfs;

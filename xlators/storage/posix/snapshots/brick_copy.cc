@@ -17,6 +17,7 @@
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/checksums/checksums.h"
+#include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
 namespace {
@@ -128,7 +129,12 @@ Result<Void> BrickCopy::check_space() const {
   const double reserve =
       reserve_bytes_ > 0 ? static_cast<double>(reserve_bytes_) : reserve_percent_ * percent;
   const double floor = std::max(free_percent_min * percent, reserve + percent);
-  const auto free_bytes = static_cast<double>(st.f_bavail * st.f_frsize);
+  if (source_.salvage().files() > 0) {
+    source_.salvage().make_room(static_cast<std::uint64_t>(floor));
+    TRY_VOID(require_call(::fstatvfs(source_.root(), &st)));
+  }
+  const auto free_bytes =
+      static_cast<double>(st.f_bavail * st.f_frsize + source_.salvage().bytes());
   const double kept = request_.keep_free_percent;
   if (kept > 0 &&
       (free_bytes < kept * percent + std::max(percent, 4.0 * piece_bytes) ||

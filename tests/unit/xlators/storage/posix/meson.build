@@ -1,7 +1,7 @@
 posix_test = executable('posix_test',
   'attributes_test.cc', 'checksums_test.cc', 'crash_test.cc', 'data_test.cc', 'entry_test.cc', 'format_test.cc',
   'lookup_test.cc', 'readdir_test.cc', 'start_test.cc', 'times_test.cc', 'unlinked_test.cc', 'xattr_test.cc',
-  'capture_test.cc',
+  'capture_test.cc', 'salvage_test.cc',
   link_whole: posix_lib,
   override_options: jumbo, dependencies: [posix_deps, gtest_main_dep])
 test('posix', posix_test, timeout: is_sanitized ? 600 : 120)

@@ -1,0 +1,13 @@
+// Salvage: the commands for the files that repairs have removed (docs/guide/salvage.md).
+#pragma once
+
+#include "glusterd/commands/feature.h"
+
+namespace ashlar::glusterd {
+
+class Salvage final : public Feature {
+ public:
+  OperationGroups operations() const override;
+};
+
+}  // namespace ashlar::glusterd

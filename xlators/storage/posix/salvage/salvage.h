@@ -1,0 +1,89 @@
+// Salvage: the files that repairs have removed from this brick (docs/guide/salvage.md).
+//
+// A brick frees content only at an application's request, or after it has kept the content here.
+// A kept file has no other link, because link counts tell the brick how many names a file has.
+#pragma once
+
+#include <sys/statvfs.h>
+
+#include <mutex>
+#include <set>
+
+#include "xlators/storage/posix/backend/backend.h"
+
+namespace ashlar::posix {
+
+struct Settings;
+
+/// All methods may run on any thread, and all but the inline ones block.
+class Salvage {
+ public:
+  /// The name of a kept file has all three values, so that a start reads only the directory.
+  struct Entry {
+    std::int64_t removed_s = 0;
+    Gfid gfid;
+    std::uint64_t allocated_bytes = 0;
+
+    auto operator<=>(const Entry&) const = default;
+    /// Relative to .glusterfs.
+    std::string path() const;
+  };
+
+  Salvage(const Brick& brick, const Log& log, std::function<std::int64_t()> now_s)
+      : brick_(brick), log_(log), now_s_(std::move(now_s)) {}
+
+  /// Reads the directory, and collects the files that were marked when the brick stopped.
+  Result<Void> load();
+  void set_period(std::int64_t period_s) { period_s_ = period_s; }
+  std::uint64_t bytes() const { return bytes_; }
+  std::uint64_t files() const { return files_; }
+
+  /// Moves a file here if it has content and `file` is its only link. Otherwise, and if the disk is
+  /// full, the file stays for the caller to remove.
+  Result<Void> keep(const Node& file, const Gfid& gfid);
+  /// Records that a file which is about to enter the unlink directory must be kept. Returns false
+  /// if it has no content, or the disk is full.
+  Result<bool> mark(const Node& file, const struct stat& st, const Gfid& gfid);
+  /// Keeps the file in the unlink directory if it is marked, and removes the mark. After an error,
+  /// which it logs, the file and the mark stay until the next start.
+  bool collect(const Gfid& gfid);
+
+  /// Evicts the oldest files until `wanted_bytes` and a margin are free.
+  /// cost  1 syscall if they are free already
+  void make_room(std::uint64_t wanted_bytes);
+  /// As above, beyond storage.reserve.
+  void make_room(std::uint64_t wanted_bytes, const Settings& settings);
+  /// Evicts the files whose period has ended.
+  void expire();
+
+  /// Returns the copies of a file, or of all files if `gfid` is null, oldest first.
+  std::vector<Entry> entries(const Gfid& gfid = {}) const;
+  Node node(const Entry& entry) const { return Node::of_name(brick_.private_dir(), entry.path()); }
+  /// Makes the copy the handle of its gfid, which must have none.
+  Result<Void> restore(const Entry& entry);
+  Result<Void> purge(const Entry& entry);
+
+ private:
+  Result<bool> is_worth_keeping(const Node& file, const struct stat& st) const;
+  Result<Void> admit(const Node& file, const Gfid& gfid, const struct stat& st);
+  Result<struct statvfs> measure() const;
+  void evict_for(std::uint64_t wanted_bytes, double wanted_percent);
+  // The caller of these holds `mutex_`.
+  void add(const Entry& entry);
+  void forget(const Entry& entry);
+  Result<Void> remove(const Entry& entry);
+  void evict_oldest();
+
+  const Brick& brick_;
+  const Log& log_;
+  const std::function<std::int64_t()> now_s_;
+  std::atomic<std::int64_t> period_s_ = INT64_MAX;
+  /// Held while a file is freed, so that a change which needs the space waits for it.
+  mutable std::mutex mutex_;
+  std::set<Entry> entries_;
+  std::atomic<std::uint64_t> bytes_ = 0, files_ = 0;
+  std::mutex marks_mutex_;
+  std::set<Gfid> marks_;
+};
+
+}  // namespace ashlar::posix
