@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <optional>
 
+#include "core/files.h"
+#include "core/reached.h"
 #include "protocol/recycle.h"
 #include "tests/sim/copies.h"
 #include "xlators/cluster/disperse/coding/codec.h"
@@ -322,6 +324,16 @@ bool is_quiet(Cluster& cluster) {
     return markers != std::filesystem::directory_iterator() ||
            cluster.locks(brick) + cluster.open_fds(brick) > 0;
   });
+}
+
+void check_no_salvage(Cluster& cluster) {
+  reached("salvage must be empty");
+  for (const std::size_t brick : cluster.volume().bricks()) {
+    const auto kept = list_directory(cluster.path(brick) + "/.glusterfs/salvage");
+    check(kept.has_value(), "salvage can be listed");
+    for (const std::string& name : *kept)
+      cluster.trace().wrong("brick {} keeps {} in salvage without a fault", brick, name);
+  }
 }
 
 void check_copies(Cluster& cluster) {

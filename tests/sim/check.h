@@ -18,6 +18,9 @@ bool is_heal_due(Cluster& cluster);
 /// Whether no brick has a lock, an open descriptor or the marker of a removed sharded file.
 bool is_quiet(Cluster& cluster);
 
+/// Call this only if nothing has failed yet: no brick may keep a file in salvage.
+void check_no_salvage(Cluster& cluster);
+
 /// The part of check_bricks() that compares the replicas and fragments of each set.
 void check_copies(Cluster& cluster);
 

@@ -46,6 +46,7 @@ SYMPTOMS = (
     Symptom("unreported-change", r"journal does not report", "wrong", "journal"),
     Symptom("wrong-usage", r"the ledger of", "wrong", "quota"),
     Symptom("missing-deletion", r"the bin has", "loss", "recycle-bin"),
+    Symptom("needless-salvage", r"in salvage without a fault", "leak"),
     Symptom("sync-error", r"fsync.*though nothing fails", "error", "sync-reports"),
     Symptom("error-without-fault", r"though nothing fails", "error"),
     Symptom("unavailable", r"can spare a brick|notices a single failure|for a brick that lags", "error"),

@@ -115,6 +115,7 @@ class ModelHistory {
     cluster_.are_recalls_prompt = !has_lag;
     meanwhile();
     if (shape_.has_write_delegations) this_fiber::sleep_for(2s);  // for the logged changes
+    if (cluster_.fault_phases == 0 && !cluster_.may_be_behind) check_no_salvage(cluster_);
     cluster_.is_calm = cluster_.are_recalls_prompt = false;
   }
 

@@ -36,6 +36,7 @@ class TrialRun {
     const auto paths = observer.observe(1, "after heal");
     await_quiet();
     if (paths) check_bricks(cluster_, *paths);
+    if (!has_struck_ && trial_.fault != Fault::degraded) check_no_salvage(cluster_);
   }
 
  private:
