@@ -52,6 +52,10 @@ def run_on_build(program: str, word: str, runner: Runner) -> Counts:
     return tallied(TESTS / program, runner.build(), word)
 
 
+def run_model(model: Path, runner: Runner) -> Counts:
+    return tallied(model)
+
+
 def run_file(file: str, runner: Runner) -> Counts:
     return runner.python_tests(runner.build(), file, ASHLAR_SEEDS=os.environ.get("ASHLAR_SEEDS", "1-8"))
 
@@ -127,6 +131,8 @@ def all_checks() -> Iterator[Check]:
         yield Check(file, partial(run_file, file), file, is_parallel="@alone" not in (TESTS / file).read_text())
     for layout in listed_by(TESTS / "sim/sweep.py"):
         yield Check(f"sweep/{layout}", partial(run_on_build, "sim/sweep.py", layout), is_parallel=True)
+    for model in sorted((TESTS / "models").glob("*.py")):
+        yield Check(f"models/{model.stem}", partial(run_model, model), is_parallel=True, has_own_build=True)
     for patch in sorted((TESTS / "sim/mutants").glob("*.patch")):
         yield Check(f"mutants/{patch.stem}", partial(run_on_build, "sim/mutants.py", patch.stem), is_parallel=True)
     for release in reversed(releases):

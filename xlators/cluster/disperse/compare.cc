@@ -61,17 +61,4 @@ Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, 
       fmt::format("<gfid:{}>: the fragments are inconsistent after offset {}", gfid, offset));
 }
 
-bool may_have_unwritten_chunks(const Group& group, const Comparison& compared) {
-  const std::size_t bytes = compared.fragments[compared.right.front()].size();
-  for (std::size_t at = 0; at < bytes; at += chunk_bytes) {
-    ChildSet written;
-    for (const std::size_t child : compared.right) {
-      const std::string_view chunk = compared.fragments[child].text().substr(at, chunk_bytes);
-      if (chunk.find_first_not_of('\0') != std::string_view::npos) written.add(child);
-    }
-    if (!written.empty() && !group.is_enough(written)) return true;
-  }
-  return false;
-}
-
 }  // namespace ashlar::disperse

@@ -23,8 +23,4 @@ struct Comparison {
 Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, ChildSet children,
                                      std::uint64_t offset, std::uint64_t bytes);
 
-/// Whether a stripe with data fits the code only with the help of chunks of zeros, which is what a
-/// brick has where an append has not reached its disk.
-bool may_have_unwritten_chunks(const Group& group, const Comparison& compared);
-
 }  // namespace ashlar::disperse

@@ -4,6 +4,7 @@
 #include "protocol/append_keys.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -99,9 +100,12 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
   }
   TRY(PrePostReply done, commits_.write(*held, write));
   if (const ChildSet members = held->members();
-      members.size() <= group_.needed() && members != group_.up() && !fd->is_anonymous()) {
+      members.size() <= group_.needed() && members != group_.up()) {
     std::vector<const Fd*>& writers = good_bricks_.state(*inode).writers_without_spare;
-    if (std::ranges::count(writers, fd.get()) == 0) writers.push_back(fd.get());
+    if (fd->is_anonymous())
+      done.xdata.set_int(cluster::sync_at_close_key, 1);
+    else if (std::ranges::count(writers, fd.get()) == 0)
+      writers.push_back(fd.get());
   }
   done.xdata.erase(sync_keys::write_count);  // a sync has to know the outcome of the last write
   return Write::Reply{.written = static_cast<std::uint32_t>(op.data.size()),

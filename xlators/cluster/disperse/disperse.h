@@ -215,7 +215,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
 
   // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
-                                                        std::string_view wanted);
+                                                        std::string_view wanted, const Dict& xdata);
   void heal_in_background(const InodePtr& inode);
   void heal_name_in_background(const Loc& place);
 

@@ -14,6 +14,7 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
   fragment.is_unverified = recovery_keys::unverified_in(xdata).has_value();
   if (!xdata.contains(disperse_keys::fragment_length)) return fragment;
   const std::uint64_t length = number(disperse_keys::fragment_length);
+  fragment.length = length;
   fragment.is_short = length < claimed.length;
   fragment.is_long = length > claimed.length;
 
@@ -27,7 +28,7 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
   if (logged && logged == mark.synced) {
     // The log has reached the disk and the new mark has not. The write itself may have.
     fragment.base = logged;
-    fragment.has_overwrites = fragment.is_suspect = true;
+    fragment.is_suspect = true;
   } else if (mark.synced) {
     // GlusterFS's clients write without touching the mark.
     fragment.durable = mark.synced->size == claimed.size ? *mark.synced : claimed;
@@ -36,12 +37,12 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
     const std::uint64_t now_s = number(disperse_keys::brick_time);
     fragment.first_write_age_s = now_s - std::min(now_s, mark.first_write_s);
     fragment.last_write_age_s = now_s - std::min(now_s, mark.last_write_s);
-    fragment.has_overwrites = logged && logged == mark.base;
+    const bool has_overwrites = logged && logged == mark.base;
     if (fragment.is_unverified && mark.token != number(recovery_keys::token)) {
       // An overwrite may have reached the disk without the time in the mark.
       fragment.is_suspect =
           claimed.size > 0 &&
-          (fragment.has_overwrites || mark.last_write_s >= number(recovery_keys::unverified_since));
+          (has_overwrites || mark.last_write_s >= number(recovery_keys::unverified_since));
       if (!fragment.is_suspect) fragment.durable = claimed;
     }
   }

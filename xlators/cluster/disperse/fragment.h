@@ -16,11 +16,11 @@ struct Fragment {
   bool is_sound() const { return !is_short && !is_suspect && !has_failed; }
 
   bool is_unverified = false;  ///< The brick is unverified.
+  std::uint64_t length = 0;
   bool is_short = false, is_long = false;
   bool is_suspect = false;  ///< It had unsynced writes when the brick lost changes.
   bool has_failed = false, is_unreadable = false;
   bool has_undo_log = false;         ///< The brick keeps an undo log, needed or not.
-  bool has_overwrites = false;       ///< Unsynced writes have replaced bytes of `base`.
   bool is_rolled_back = false;       ///< `durable` has the same content as `base`.
   std::optional<SyncPoint> durable;  ///< The content is on the disk in this state.
   std::optional<SyncPoint> base;     ///< The brick can roll back to this state.

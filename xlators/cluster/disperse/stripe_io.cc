@@ -90,6 +90,8 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
   }
   if (last == Errno::io) reached("disperse: a read uses another fragment for an unreadable range");
   check(good.size() == group_.needed(), "data is decoded from exactly as many fragments as needed");
+  invariant((good & held.damaged()).empty(),
+            "a fragment is decoded only if its brick vouches for it");
   got.data = decode_payloads(group_.codec(), fragments, good, call.priority);
   return got;
 }

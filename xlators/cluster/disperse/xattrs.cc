@@ -20,7 +20,8 @@ Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
   if (cluster::is_quota_move_question(op)) return cluster::gather_quota_move(group_, call, op);
   const InodePtr inode(target_inode(op));
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
-  if (auto answer = answer_heal_question(call, inode, op.name_)) return *std::move(answer);
+  if (auto answer = answer_heal_question(call, inode, op.name_, op.xdata))
+    return *std::move(answer);
   if (op.name_ == locations::holders.text) {
     TRY(const ChildSet good, good_children(call, inode));
     return gather_holders(group_, call, inode, good, locations::fragments);

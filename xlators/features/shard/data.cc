@@ -8,6 +8,7 @@
 #include "protocol/cluster/uncacheable.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
@@ -161,6 +162,8 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
   changed.add(shard, part.block);
+  if (reply->xdata.contains(cluster::sync_at_close_key) && !op.fd->is_anonymous())
+    op.fd->slots().get_or_make<OpenFile>(index()).syncs_at_close = true;
   return *std::move(reply);
 }
 
@@ -290,15 +293,31 @@ Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op
 
 // --- flush --------------------------------------------------------------------------------------
 
-/// cost  1 round trip; up to 3 after writes to other blocks than the first
+/// Syncs the file if the descriptor has written to a dispersed shard without a spare fragment.
+/// Suspends; cost 0, or that of an fsync
+Result<Void> Shard::sync_for_close(Call& call, const File& file, const FdPtr& fd) {
+  OpenFile* const open = fd->slots().get<OpenFile>(index());
+  if (!open || !std::exchange(open->syncs_at_close, false)) return Void{};
+  Fsync sync{.fd = fd};
+  const Result<Fsync::Reply> synced = handle(call, sync);
+  if (synced) return Void{};
+  // The application may ignore the result of close, and rely on a later fsync.
+  if (synced.error() != Errno::notconn) file.state->unreported_loss = synced.error();
+  return std::unexpected(synced.error());
+}
+
+/// cost  1 round trip; up to 3 after writes to other blocks than the first; and that of
+///       sync_for_close()
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
-  if (file.state) {
-    announce_writes(file.inode, file.state);
-    (void)store_times(file.inode, file.state);  // logged; no data depends on it
-    SizeKeeper::request_release(*file.state);
-  }
-  return pass(call, op);
+  if (!file.state) return pass(call, op);
+  const Result<Void> synced = sync_for_close(call, file, op.fd);
+  announce_writes(file.inode, file.state);
+  (void)store_times(file.inode, file.state);  // logged; no data depends on it
+  SizeKeeper::request_release(*file.state);
+  Result<Flush::Reply> reply = pass(call, op);  // releases the POSIX locks in any case
+  TRY_VOID(synced);
+  return reply;
 }
 
 }  // namespace ashlar::shard

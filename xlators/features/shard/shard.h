@@ -59,6 +59,7 @@ class Shard final : public EveryFopXlator<Shard> {
     /// The value of FileState::losses at the open or the last report.
     std::uint64_t losses_seen = 0;
     bool has_locks = false;                   ///< POSIX locks, which are on block 0.
+    bool syncs_at_close = false;              ///< See cluster::sync_at_close_key.
     std::optional<std::int64_t> sync_series;  ///< See sync_base.
   };
 
@@ -141,6 +142,7 @@ class Shard final : public EveryFopXlator<Shard> {
   // data.cc
   Result<Read::Reply> handle(Call& call, Read& op);
   Result<Write::Reply> handle(Call& call, Write& op);
+  Result<Void> sync_for_close(Call& call, const File& file, const FdPtr& fd);
   Result<Flush::Reply> handle(Call& call, Flush& op);
   struct Segment {
     Part part;

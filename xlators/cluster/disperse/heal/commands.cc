@@ -1,4 +1,5 @@
 // The heals that a client runs in the background, and the heal requests that arrive as xattrs.
+#include "protocol/disperse/accept_fragments.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -19,7 +20,8 @@ std::string digits(const Group& group, ChildSet set) {
 
 /// Returns nothing if `wanted` is not a heal request.
 std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, const InodePtr& inode,
-                                                                std::string_view wanted) {
+                                                                std::string_view wanted,
+                                                                const Dict& xdata) {
   DictReply reply;
   if (wanted == heal_names::info) {
     Result<std::string> state = healer_.describe_state(call, inode);
@@ -36,6 +38,12 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
     if (!good) return std::unexpected(good.error());
     reply.dict.set_text(DictKey(wanted), fmt::format("Good: {}, Bad: {}", digits(group_, *good),
                                                      digits(group_, group_.all() - *good)));
+    return reply;
+  }
+  if (wanted == heal_names::split_brain &&
+      xdata.get_int(heal_names::op) == static_cast<int>(accept_fragments_op)) {
+    if (call.uid != 0) return raise(Errno::perm, "only root may accept the fragments of a file");
+    TRY_VOID(healer_.accept_fragments(inode));
     return reply;
   }
   if (!wanted.starts_with(heal_names::of_daemon)) return std::nullopt;

@@ -28,6 +28,9 @@ class Healer final : public HealWork {
   Result<Healed> heal(const Call& caller, const InodePtr& inode);
   /// Creates, removes or replaces one name on the bricks where it is wrong. Suspends.
   Result<Healed> heal_name(const Call& caller, const InodePtr& parent, const std::string& entry);
+  /// Makes a file that cannot be rolled back readable as it is, and heals it. Suspends.
+  /// errors  inval: the file is readable · notconn: a brick is down · io: too few fragments exist
+  Result<Void> accept_fragments(const InodePtr& inode);
   /// Returns "no-heal" or "heal" for heal info, and changes nothing.
   /// cost  1 round trip. Suspends.
   Result<std::string> describe_state(const Call& caller, const InodePtr& inode);

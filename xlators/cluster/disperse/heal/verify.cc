@@ -68,7 +68,7 @@ Result<Void> Healer::mark_differences(Call& call, HeldLock& held) {
   return held.confirm(verified, is_dir ? ChangeType::entry : ChangeType::metadata);
 }
 
-/// Taking the lock rolls the file forward or back if that is necessary. Suspect fragments are then
+/// Taking the lock rolls the file back if that is necessary. Suspect fragments are then
 /// marked as failed, and the others are compared.
 Result<Void> Healer::verify_file(Call& call, const InodePtr& inode, ChildSet having) {
   HeldLock held(group_, inode, {}, call);
@@ -81,6 +81,27 @@ Result<Void> Healer::verify_file(Call& call, const InodePtr& inode, ChildSet hav
   const Result<Void> scrubbed = scrub(call, inode);
   // After such an error the fragments are marked, and the file stays in the index.
   return scrubbed || scrubbed.error() == Errno::io ? Void{} : scrubbed;
+}
+
+Result<Void> Healer::accept_fragments(const InodePtr& inode) {
+  if (inode->type() != S_IFREG) return group_.raise(Errno::inval, "it is not a regular file");
+  if (group_.up() != group_.all())
+    return group_.raise(Errno::notconn,
+                        "a brick that is down may have a good fragment; start or replace it first");
+  const Call call{.pid = pids::self_heal};
+  HeldLock held(group_, inode, {}, call);
+  held.permit_accepting_fragments();
+  const Result<Void> begun = held.begin(false);
+  if (!begun && begun.error() == Errno::io)
+    return group_.raise(Errno::io,
+                        "too few bricks have a usable fragment; check their disks, or restore the "
+                        "file from a backup");
+  TRY_VOID(begun);
+  held.end();
+  if (!held.has_accepted_fragments())
+    return group_.raise(Errno::inval, "the file has enough good fragments");
+  TRY_VOID(heal(call, inode));
+  return Void{};
 }
 
 // --- Repair in place -----------------------------------------------------------------------------

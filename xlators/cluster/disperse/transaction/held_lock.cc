@@ -210,12 +210,10 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   seen_.resize(group_.size());
   fragments_.resize(group_.size());
   dirty_added_.data += dirty.data;
-  // Each repair is tried once. Of the safe ones, those that discard less come first.
-  const std::array<std::function<bool(const Replies&)>, 6> repairs = {
-      [this](const Replies&) { return roll_forward(false); },
+  // Each repair is tried once. Those that discard less come first.
+  const std::array<std::function<bool(const Replies&)>, 4> repairs = {
       [this](const Replies& seen) { return roll_back_last_change(seen); },
       [this](const Replies& seen) { return roll_back(seen.lacking); },
-      [this](const Replies&) { return roll_forward(true); },
       [this](const Replies&) { return complete_attributes(); },
       [this](const Replies&) { return align_versions(); }};
   for (auto repair = repairs.begin();; ++repair) {

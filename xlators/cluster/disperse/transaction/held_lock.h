@@ -40,6 +40,10 @@ class HeldLock : public SharedLock {
   /// begin() fails with EIO instead of rolling back a file that one of these bricks has removed,
   /// because heal will complete the removal. By default every brick counts.
   void set_witnesses(ChildSet bricks) { witnesses_ = bricks; }
+  /// Lets begin() accept the fragments of a file that it cannot roll back, provided that all bricks
+  /// are up. Only an administrator may ask for this, because the file can then contain garbage.
+  void permit_accepting_fragments() { may_accept_fragments_ = true; }
+  bool has_accepted_fragments() const { return has_accepted_fragments_; }
   /// Replaces begin(true) for a new file: adds the lock and the pre-op to `op`. All bricks must be
   /// in Group::atomic_writers().
   void request_with_create(Create& op);
@@ -224,10 +228,11 @@ class HeldLock : public SharedLock {
   ChildSet unknown() const;
   ChildSet without_earlier_state() const;
   std::uint64_t highest_data_version() const;
-  bool roll_forward(bool is_last_resort);
   std::optional<SyncPoint> choose_rollback() const;
   ChildSet able_to_reach(const SyncPoint& point) const;
   bool roll_back(ChildSet lacking);
+  bool accept_fragments(ChildSet lacking);
+  void reset_fragments(ChildSet children, const SyncPoint& target);
   ChildSet with_common_data() const;
   ChildSet with_common_attributes() const;
   bool complete_attributes();
@@ -252,6 +257,7 @@ class HeldLock : public SharedLock {
   Nanos granted_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;
+  bool may_accept_fragments_ = false, has_accepted_fragments_ = false;
   ChildSet witnesses_ = group_.all();
 
   std::optional<SyncPoint> base_;        // durable on all members

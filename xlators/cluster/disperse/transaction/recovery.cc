@@ -1,10 +1,10 @@
 // Recovers objects on which too few bricks agree after a power loss or a failed sync. Each repair
 // returns true if it has changed bricks, which must then be examined again.
 #include <set>
+#include <tuple>
 
 #include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
-#include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
@@ -44,57 +44,6 @@ std::uint64_t HeldLock::highest_data_version() const {
   return highest;
 }
 
-// --- Rolling forward -----------------------------------------------------------------------------
-
-/// Unsynced writes are kept if more fragments than are needed have them and fit together by the
-/// code. After a small write, a mixture of old and new fragments can fit too, and then decodes to
-/// garbage in the whole stripe. Fragments that may be such a mixture are kept only as the last
-/// resort, when no brick is down and the file cannot be rolled back.
-/// cost  reads all fragments behind the last synced state. Suspends.
-bool HeldLock::roll_forward(bool is_last_resort) {
-  if (is_last_resort && ((answered_ | lacking_) != group_.all() || choose_rollback())) return false;
-  ChildSet candidates;
-  for (const std::size_t child : answered_ - unknown())
-    if (!fragments_[child].is_short && !fragments_[child].has_failed) candidates.add(child);
-  candidates = most_alike(candidates, [&](std::size_t child) {
-    return point_of(seen_[child].version.data, seen_[child].size);
-  });
-  if (candidates.size() <= group_.needed() || (candidates & damaged_).empty()) return false;
-  const EcXattrs& xattrs = seen_[candidates.front()];
-  const SyncPoint point = point_of(xattrs.version.data, xattrs.size);
-  std::uint64_t offset = point.length;
-  bool needs_proof = false, has_overwrites = false;
-  for (const std::size_t child : candidates& damaged_) {
-    const Fragment& one = fragments_[child];
-    needs_proof |= one.is_unverified && !is_last_resort;
-    has_overwrites |= one.has_overwrites;
-    offset = std::min(offset, one.base && !one.has_overwrites ? one.base->length : 0);
-  }
-  if (needs_proof && has_overwrites) return false;
-  const FdPtr fd = own_fd();
-  for (; offset < point.length; offset += compare_bytes_max) {
-    const std::uint64_t bytes = std::min(compare_bytes_max, point.length - offset);
-    const auto compared = compare_fragments(group_, lock_.call, fd, candidates, offset, bytes);
-    if (!compared || compared->right.size() <= group_.needed()) return false;
-    // A sound fragment that is outvoted would stay a member, and be decoded with the others.
-    if (needs_proof && (!damaged_.contains(candidates - compared->right) ||
-                        may_have_unwritten_chunks(group_, *compared)))
-      return false;
-    candidates = compared->right;
-  }
-  Dict xdata;
-  xdata.set_bytes(keys::mark_synced, point.encode());
-  const Answers<Fsync> answers = group_.wind_all(candidates, lock_.call, Fsync{.fd = fd});
-  // A brick reports the loss of this client's writes only once.
-  if (!group_.is_enough(succeeded(answers)) && !with_disk_error(answers).empty())
-    sync_error_ = group_.relevant_error(answers);
-  const ChildSet synced = succeeded(answers) | with_earlier_loss(answers);
-  if (!group_.is_enough(synced)) return true;
-  reached("disperse: consistent unsynced writes are kept");
-  request(synced, xdata);
-  return true;
-}
-
 // --- Rolling back --------------------------------------------------------------------------------
 
 ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
@@ -117,14 +66,13 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
     return point_of(seen_[child].version.data, seen_[child].size);
   };
   std::set<SyncPoint, std::greater<>> points;
-  ChildSet unharmed, complete, ahead = unknown() - without_earlier_state();
+  ChildSet unharmed, ahead = unknown() - without_earlier_state();
   for (const std::size_t child : known) {
     const Fragment& one = fragments_[child];
     for (const std::optional<SyncPoint>& point : {one.durable, one.base})
       if (point) points.insert(*point);
     if (one.is_sound() && !one.durable) points.insert(claim(child));
     if (one.is_sound() && !one.is_unverified) unharmed.add(child);
-    if (!one.is_short && !one.has_failed) complete.add(child);
     // Damage that no lost write explains may hide any state.
     const bool has_way_back = one.base && (one.is_suspect || one.has_failed);
     if (!one.is_sound() && !has_way_back) ahead.add(child);
@@ -135,14 +83,7 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
   }
   if (group_.is_enough(ahead)) return std::nullopt;
   for (const SyncPoint& point : points) {
-    if (group_.is_enough(able_to_reach(point))) {
-      // Nothing would be left, while one more brick might show that these fragments are right.
-      const bool may_wait =
-          !down.empty() && point.size == 0 && group_.is_enough(most_alike(complete, claim));
-      if (may_wait)
-        reached("disperse: a file that was never synced waits for a brick to compare it with");
-      return may_wait ? std::nullopt : std::optional(point);
-    }
+    if (group_.is_enough(able_to_reach(point))) return point;
     bool was_synced = false;
     for (const std::size_t child : known) {
       const Fragment& one = fragments_[child];
@@ -169,24 +110,60 @@ bool HeldLock::roll_back(ChildSet lacking) {
   const auto data = [&](std::size_t child) {
     return std::pair(seen_[child].version.data, seen_[child].size);
   };
-  if (!has_lost_writes || group_.is_enough(most_alike(sound() - unknown(), data))) return false;
-  const std::optional<SyncPoint> target = choose_rollback();
-  if (!target) return false;
+  if (group_.is_enough(most_alike(sound() - unknown(), data))) return false;
+  const std::optional<SyncPoint> target = has_lost_writes ? choose_rollback() : std::nullopt;
+  if (!target) return may_accept_fragments_ && accept_fragments(lacking);
   reached("disperse: a file is rolled back to its last synced state");
   group_.log().warning(
       "<gfid:{}>: too many bricks have lost unsynced writes; the file is rolled back to its last "
       "synced state, of {} bytes",
       lock_.inode->gfid().text(), target->size);
+  reset_fragments(able_to_reach(*target), *target);
+  return true;
+}
+
+/// Declares the newest fragments to be the file, although no brick vouches for them. It takes only
+/// as many as are needed, and heal rebuilds the others from them, so that all reads agree.
+/// cost  as roll_back(). Suspends.
+bool HeldLock::accept_fragments(ChildSet lacking) {
+  if ((answered_ | lacking) != group_.all()) return false;
+  std::vector<std::size_t> newest;
+  for (const std::size_t child : answered_ - unknown())
+    if (fragments_[child].length >= chunk_bytes) newest.push_back(child);
+  if (newest.size() < group_.needed()) return false;
+  std::ranges::sort(newest, std::greater(), [&](std::size_t child) {
+    const Fragment& one = fragments_[child];
+    return std::tuple(seen_[child].version.data, one.is_sound(), one.length, child);
+  });
+  newest.resize(group_.needed());
+  ChildSet chosen;
+  std::uint64_t size = seen_[newest.front()].size;
+  for (const std::size_t child : newest) {
+    chosen.add(child);
+    size = std::min(size, group_.align_down(fragments_[child].length * group_.needed()));
+  }
+  group_.log().warning(
+      "<gfid:{}>: the administrator has accepted its fragments; the file has {} bytes, and can be "
+      "corrupt wherever it was changed after its last sync",
+      lock_.inode->gfid().text(), size);
+  // No undo log leads to this version, so the bricks keep the bytes that they have.
+  reset_fragments(chosen, point_of(highest_data_version() + 1, size));
+  has_accepted_fragments_ = true;
+  return true;
+}
+
+/// Makes the bricks bring their fragments into the state `target`, durably and under a new version.
+/// cost  1 or 2 round trips. Suspends.
+void HeldLock::reset_fragments(ChildSet children, const SyncPoint& target) {
   // Heal will rebuild the other fragments without the lost writes, which must not cancel the errors
   // for their writers. Bricks of earlier releases refuse the request, and cancel no error.
-  (void)group_.wind_all(answered_ - able_to_reach(*target), lock_.call,
+  (void)group_.wind_all(answered_ - children, lock_.call,
                         lost_writes::make_final(lock_.inode->gfid()));
   Dict xdata;
-  xdata.set_bytes(keys::roll_back, target->encode());
+  xdata.set_bytes(keys::roll_back, target.encode());
   xdata.set_uint(keys::new_version, highest_data_version() + group_.random_step());
   group_.log_disk_errors("the rollback", lock_.inode->gfid(),
-                         request(able_to_reach(*target), xdata, {.data = 1}));
-  return true;
+                         request(children, xdata, {.data = 1}));
 }
 
 // --- Versions of attributes and names -----------------------------------------------------------

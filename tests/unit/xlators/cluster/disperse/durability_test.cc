@@ -8,12 +8,14 @@
 #include <map>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/disperse/accept_fragments.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
+#include "xlators/cluster/common/sync_at_close.h"
 
 namespace ashlar::durability {
 namespace {
@@ -206,10 +208,7 @@ void lose_power_everywhere(SimGroup& group, const Unsynced& write,
   if (away) this_fiber::sleep_for(1s);
   const Result<std::string> read = read_anew(group);
   ASSERT_TRUE(read) << describe(read.error());
-  // Where no brick has the appended data but all have its length, it reads as zeros.
-  std::string with_hole = scene.content;
-  with_hole.resize(after.size());
-  EXPECT_TRUE(*read == scene.content || *read == after || *read == with_hole) << read->size();
+  EXPECT_TRUE(*read == scene.content || *read == after) << read->size();
   group.start_all();
   verify_and_heal(group);
   expect_on_all_bricks(group, *read);
@@ -236,37 +235,93 @@ TEST_F(DurabilityTest, OldAndNewFragmentsThatFitByChanceAreNotKept) {
     for (const auto& losers : {std::array{1U, 2U}, {1U, 5U}, {2U, 5U}})
       REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
         Scene scene(group);
-        const std::string after = scene.write(stripe * 2048 + 512, 512);
+        scene.write(stripe * 2048, 512);
+        std::map<std::size_t, Image> written_back;
+        for (const std::size_t brick : losers) written_back[brick] = Image::of(scene.path(brick));
+        scene.write(stripe * 2048 + 512, 512);
         scene.cut_power_of_all();
         scene.stop_client();
-        for (const std::size_t brick : losers)
-          lose(scene.path(brick), scene.synced[brick], Loss::data_as_zeros);
+        for (const auto& [brick, image] : written_back) lose(scene.path(brick), image, Loss::data);
         group.start_all();
-        const Result<std::string> read = read_anew(group);
-        ASSERT_TRUE(read == scene.content || read == after) << "stripe " << stripe;
+        ASSERT_TRUE(read_anew(group) == scene.content) << "stripe " << stripe;
         verify_and_heal(group);
-        expect_on_all_bricks(group, *read);
+        expect_on_all_bricks(group, scene.content);
       }));
+}
+
+Errno accept_fragments(SimGroup& group) {
+  auto graph = group.start_client({{"background-heals", "0"}});
+  GroupClient client(*graph, 2);
+  this_fiber::sleep_for(1s);
+  const Result<Void> accepted = [&]() -> Result<Void> {
+    TRY(const Lookup::Reply found, client.lookup("f"));
+    Getxattr op{.loc = Loc::of(client.inode(found.stat)),
+                .name_ = std::string(heal_names::split_brain)};
+    op.xdata.set_int(DictKey(heal_names::op), static_cast<int>(accept_fragments_op));
+    TRY_VOID(client.send(op));
+    return Void{};
+  }();
+  graph->stop();
+  return accepted ? Errno::ok : accepted.error().code;
+}
+
+TEST_F(DurabilityTest, AFileThatCannotBeRolledBackFailsUntilItsFragmentsAreAccepted) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    const std::string after = scene.write(100, 300);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    lose(scene.path(0), scene.synced[0], Loss::data);
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      Image image = Image::of(scene.path(brick));
+      SyncMark mark = SyncMark::decode(image.xattrs["trusted.ec.synced"]);
+      mark.base.reset();
+      image.xattrs["trusted.ec.synced"] = mark.encode();
+      if (brick == 0)
+        image.xattrs["trusted.ec.version"] = scene.synced[0].xattrs["trusted.ec.version"];
+      image.restore_xattrs(scene.path(brick));
+    }
+    group.start(1);
+    group.start(2);
+    EXPECT_EQ(accept_fragments(group), Errno::notconn);
+    group.start(0);
+    const Result<std::string> read = read_anew(group);
+    EXPECT_TRUE(!read && read.error() == Errno::io);
+    EXPECT_EQ(accept_fragments(group), Errno::ok);
+    EXPECT_EQ(accept_fragments(group), Errno::inval);
+    verify_and_heal(group);
+    expect_on_all_bricks(group, after);
+  }));
+}
+
+TEST_F(DurabilityTest, FragmentsAreNotAcceptedIfTheFileCanBeRolledBack) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    scene.write(100, 300);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::nospc);
+    EXPECT_FALSE(scene.sync());
+    scene.stop_client();
+    EXPECT_EQ(accept_fragments(group), Errno::inval);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
 }
 
 TEST_F(DurabilityTest, FragmentsThatHaveLostAnAppendDoNotOutvoteOneThatHasIt) {
   REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
     Scene scene(group);
-    const std::string after = scene.write(10240, 2048);
+    scene.write(10240, 2048);
     for (std::size_t brick = 0; brick < 6; ++brick) group.network.cut(SimGroup::host(brick));
     for (std::size_t brick = 0; brick < 5; ++brick) group.cut_power(brick);
     scene.stop_client();
     for (std::size_t brick = 0; brick < 5; ++brick)
       lose(scene.path(brick), scene.synced[brick], Loss::data_as_zeros);
     group.start_all();
-    const Result<std::string> read = read_anew(group);
-    std::string with_hole = scene.content;
-    with_hole.resize(after.size());
-    EXPECT_TRUE(read == scene.content || read == with_hole);
+    EXPECT_TRUE(read_anew(group) == scene.content);
   }));
 }
 
-TEST_F(DurabilityTest, UnsyncedDataThatReachedAllDisksIsKept) {
+TEST_F(DurabilityTest, AFileThatWasNeverSyncedIsEmptyAfterAllBricksLosePower) {
   REQUIRE_BRICKS(simulate(2, small_group, [](SimGroup& group) {
     Scene scene(group);
     const std::string content = noise(5000);
@@ -276,10 +331,10 @@ TEST_F(DurabilityTest, UnsyncedDataThatReachedAllDisksIsKept) {
     scene.stop_client();
     group.start(0);
     group.start(1);
-    EXPECT_EQ(read_anew(group, "new").error(), Errno::io) << "two fragments cannot be checked";
+    EXPECT_EQ(read_anew(group, "new").value_or("?"), "");
     EXPECT_TRUE(read_anew(group) == scene.content);
     group.start(2);
-    EXPECT_TRUE(read_anew(group, "new") == content);
+    EXPECT_EQ(read_anew(group, "new").value_or("?"), "");
   }));
 }
 
@@ -857,19 +912,15 @@ TEST_F(DurabilityTest, TheErrorOfAnInternalSyncIsReportedAfterAMigration) {
   }));
 }
 
-TEST_F(DurabilityTest, AnErrorThatRecoveryHasSeenReachesTheNextFsync) {
+TEST_F(DurabilityTest, TheRollbackOfAnAppendThatReachedAllDisksFailsTheNextFsync) {
   REQUIRE_BRICKS(simulate(19, small_group, [](SimGroup& group) {
     Scene scene(group);
-    scene.write(9216, 5000);  // behind the last synced stripe, so that recovery tries to keep it
+    scene.write(9216, 5000);
     scene.cut_power_of_all();
     group.start_all();
     settle();
-    for (std::size_t brick = 0; brick < group.size(); ++brick)
-      scene.fail("fsync", brick, Errno::nospc);
     EXPECT_TRUE(scene.client.content("f") == scene.content);
-    for (std::size_t brick = 0; brick < group.size(); ++brick)
-      scene.fail("fsync", brick, Errno::ok);
-    EXPECT_EQ(scene.sync().error(), Errno::nospc);
+    EXPECT_EQ(scene.sync().error(), Errno::io);
   }));
 }
 
@@ -1060,6 +1111,20 @@ TEST_F(DurabilityTest, CloseSyncsWritesThatHaveNoSpareFragmentAlthoughAllBricksA
       scene.fail("fsync", 0, Errno::ok);
       EXPECT_EQ(scene.sync().has_value(), sync_outcome == Errno::ok);
     }));
+}
+
+TEST_F(DurabilityTest, AnAnonymousWriteWithoutASpareFragmentAsksForASyncAtClose) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    const auto asks_for_sync = [&] {
+      const Write op{.fd = Fd::anonymous(scene.fd->inode(), O_RDWR),
+                     .data = Payload(IoBuf::copy_of(noise(100)))};
+      return scene.client.send(op).value().xdata.contains(cluster::sync_at_close_key);
+    };
+    EXPECT_FALSE(asks_for_sync());
+    scene.fail("write", 2, Errno::notconn);
+    EXPECT_TRUE(asks_for_sync());
+  }));
 }
 
 /// A brick whose sync fails lists the file with the metadata counter only.

@@ -26,8 +26,11 @@ class Faults final : public EveryFopXlator<Faults> {
     if (before) before(F::name);
     Result<typename F::Reply> reply = next(call, op);
     if (after) after(F::name);
+    if constexpr (std::same_as<F, Write>)
+      if (reply) reply->xdata.merge(write_xdata);
     return reply;
   }
+  Dict write_xdata;                              ///< Is added to the reply to each write.
   std::function<void(std::string_view)> before;  ///< Gets the name of each fop. May suspend.
   std::function<void(std::string_view)> after;   ///< The same, before each reply.
   int countdown = 0;                             ///< The request that fails; 0: none.

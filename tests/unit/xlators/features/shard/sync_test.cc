@@ -2,6 +2,7 @@
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "tests/unit/xlators/features/shard/sharded_volume.h"
+#include "xlators/cluster/common/sync_at_close.h"
 
 namespace ashlar::shard {
 namespace {
@@ -63,6 +64,28 @@ TEST_F(ShardSync, AnErrorOfAShardIsNoHole) {
       EXPECT_EQ(one.read(again, block, block).error(), error);
       script.fails = {};
     }
+  });
+}
+
+TEST_F(ShardSync, CloseSyncsOnlyAfterAWriteWithoutASpareFragment) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    const Gfid shard = gfid_of_shard(fd, 1);
+    EXPECT_TRUE(one.send(Flush{.fd = fd}));
+    EXPECT_FALSE(is_synced(shard));
+    static_cast<Faults&>(*graphs[0]->find("faults"))
+        .write_xdata.set_int(cluster::sync_at_close_key, 1);
+    write(one, fd, block, "new");
+    EXPECT_TRUE(one.send(Flush{.fd = fd}));
+    EXPECT_TRUE(is_synced(shard));
+
+    write(one, fd, block, "lost");
+    report_earlier_loss(shard);
+    EXPECT_FALSE(one.send(Flush{.fd = fd}));
+    EXPECT_FALSE(one.send(Fsync{.fd = fd}));
+    EXPECT_TRUE(one.send(Fsync{.fd = fd}));
   });
 }
 
