@@ -70,7 +70,8 @@ Result<LostFound> LostFound::open(Xlator& volume, const Call& call) {
   look.xdata.set_gfid(keys::gfid_req, volume.lane().new_gfid());
   Result<Lookup::Reply> found = send(volume, call, look);
   if (!found && is_gone(found.error())) {
-    TRY_VOID(send(volume, call, Mkdir{.loc = look.loc, .mode = 0700, .xdata = look.xdata}));
+    const auto made = send(volume, call, Mkdir{.loc = look.loc, .mode = 0700, .xdata = look.xdata});
+    if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
     found = send(volume, call, look);
   }
   if (!found) return std::unexpected(found.error());

@@ -38,6 +38,8 @@ class LostFound {
   /// errors  notdir: the name is not a directory that only root can use
   static Result<LostFound> open(Xlator& volume, const Call& call);
 
+  /// Returns `wanted`, with the number added unless it is 0. Does not suspend.
+  Loc numbered(const std::string& wanted, unsigned number) const;
   /// Returns `wanted`, with a number added if that name is taken.
   Result<Loc> free_name(const std::string& wanted) const;
   /// Copies the range to the same offsets of a new file, and syncs it. If an earlier call has saved
@@ -55,7 +57,6 @@ class LostFound {
   LostFound(Xlator& volume, Call call, InodePtr directory)
       : volume_(volume), call_(std::move(call)), directory_(std::move(directory)) {}
 
-  Loc numbered(const std::string& wanted, unsigned number) const;
   Result<std::optional<Iatt>> find(const Loc& name) const;
   Result<Void> write_copy(const FileRange& range, const Loc& name, const Finding& finding) const;
 

@@ -139,7 +139,7 @@ class Damaged:
         self.bricks.remove(self.bricks.sets[1], target)
         self.bricks.rename(partial, target, self.bricks.gfid(target))
         self.bricks.make_linkto(1, target, move=b"x")
-        self.bricks.make_linkto(self.bricks.side("d/last-copy"), "d/last-copy")
+        self.bricks.make_linkto(self.bricks.side("d/last-copy"), "d/last-copy", move=b"s 0644")
         self.findings += [("stale-linkto", "/" + stale), ("missing-linkto", "/" + missing), ("leftover", "/" + target),
                           ("stale-linkto", "/d/last-copy")]
 

@@ -1,19 +1,28 @@
 // Merges the gfid2path xattrs, in which a file records its names, across children.
 #pragma once
 
+#include <algorithm>
+
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {
+
+/// In the reply to a lookup of all gfid2path xattrs: the highest link count on any child.
+inline constexpr KeyName most_links_key{"ashlar.most-links"};
 
 /// If the lookup asks for all gfid2path xattrs, adds those of every child in `same` to `xdata`. A
 /// child that missed a link or rename lacks the xattr for that name.
 inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
   if (!op.xdata.contains(lookup_keys::all_gfid2path)) return;
-  for (const std::size_t child : same)
+  std::uint32_t most_links = 0;
+  for (const std::size_t child : same) {
+    most_links = std::max(most_links, (*answers[child])->stat.nlink);
     for (const auto& [key, value] : (*answers[child])->xdata)
       if (key.text().starts_with(lookup_keys::gfid2path_prefix)) xdata.set(key, value);
+  }
+  xdata.set_uint(most_links_key, most_links);
 }
 
 }  // namespace ashlar::cluster

@@ -28,7 +28,8 @@ bool is_same_caller(const Call& a, const Call& b) {
 
 bool may_share_request(const QueuedWrite& a, const QueuedWrite& b) {
   return is_same_descriptor(*a.fd, *b.fd) && is_same_caller(a.call, b.call) &&
-         a.extras.flags == b.extras.flags && a.is_synchronous == b.is_synchronous;
+         a.extras.flags == b.extras.flags && a.extras.linkto_keys == b.extras.linkto_keys &&
+         a.is_synchronous == b.is_synchronous;
 }
 
 /// Gives each write the outcome of its group. The first reply shows the whole change of the

@@ -19,12 +19,12 @@ distribute_sources = files(
   'rebalance/linked_files.cc', 'directory/moved_files.cc', 'migration/overflow.cc',
   'namespace/rename_record.cc', 'namespace/rename_recovery.cc',
   'rebalance/checkpoint.cc', 'rebalance/crawl.cc', 'rebalance/resumption.cc',
-  'directory/sorted_window.cc',
+  'directory/sorted_window.cc', 'namespace/lost_found.cc',
 )
 distribute_check_lib = static_library('distribute-check', 'check/diagnosis.cc', 'check/list.cc', 'check/repair.cc',
   dependencies: check_protocol_dep, override_options: off_data_path, cpp_args: xlator_cpp_args, pic: true)
 distribute_lib = static_library('distribute', distribute_sources, link_with: distribute_check_lib,
-  dependencies: [recycle_protocol_dep, quota_protocol_dep, class_protocol_dep],
+  dependencies: [recycle_protocol_dep, quota_protocol_dep, class_protocol_dep, check_protocol_dep],
   override_options: simulated, cpp_args: xlator_cpp_args, pic: true)
 distribute_module = shared_module('distribute', 'module.cc', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

@@ -46,6 +46,11 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
  private:
   Result<Write::Reply> acknowledge(Call& call, Write& op) {
     TRY(const Iatt stat, attributes(call, op));
+    // A linkto file must refuse the write as it does on the other bricks.
+    if (stat.mode == (S_IFREG | S_ISVTX)) {
+      Write without_data{.fd = op.fd, .xdata = op.xdata};
+      TRY_VOID(next(call, without_data));
+    }
     Write::Reply reply{
         .written = static_cast<std::uint32_t>(op.data.size()), .prestat = stat, .poststat = stat};
     // Replicate need not flush what was appended: there is nothing here that could be lost.

@@ -47,7 +47,7 @@ Result<std::optional<NameCheck::Diagnosis>> NameCheck::diagnose(const Name& name
   return diagnosis;
 }
 
-/// Finds a linkto file that has the last copy of a file, and that LinktoRepair would remove.
+/// Finds a linkto file that has the last copy of a file, and that cannot regain its name.
 Result<std::optional<NameCheck::Diagnosis>> NameCheck::find_endangered_copy(const Name& name) {
   const auto is_object = [&](const auto& answer) { return answer && !is_linkto(answer); };
   for (const Child child : all_) {

@@ -73,7 +73,7 @@ class NameCheck : Component {
   Result<LockedName> lock_unchanged(const fsck::Suspect& suspect, const Diagnosis& seen);
   Result<std::string> relink(const Name& name, const Diagnosis& diagnosis);
   Result<std::string> empty_linkto(LockedName& locked, const Diagnosis& diagnosis);
-  Result<std::string> move_aside(const fsck::Suspect& suspect, const Diagnosis& diagnosis);
+  Result<std::string> move_aside(const Name& name, const Diagnosis& diagnosis);
   Result<std::string> drop_copy(const fsck::Examination& request, const Diagnosis& diagnosis);
 
   Xlator& subvolume(Child child) const { return *xlator().children()[child]; }

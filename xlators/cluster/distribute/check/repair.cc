@@ -40,12 +40,13 @@ Result<fsck::Verdict> NameCheck::examine(const fsck::Examination& request) {
       TRY(action, relink(locked->name, *diagnosis));
     } else if (diagnosis->action == Action::empty_linkto) {
       TRY(action, empty_linkto(*locked, *diagnosis));
+    } else if (diagnosis->action == Action::move_aside) {
+      TRY(action, move_aside(locked->name, *diagnosis));
     } else {
       // Requests for /lost+found take locks of their own.
       locked->names.reset();
       locked->files.release();
-      TRY(action, diagnosis->action == Action::move_aside ? move_aside(request.suspect, *diagnosis)
-                                                          : drop_copy(request, *diagnosis));
+      TRY(action, drop_copy(request, *diagnosis));
     }
     if (!actions.contains(action)) actions += (actions.empty() ? "" : ", ") + action;
     finding.action = actions;
@@ -117,7 +118,14 @@ Result<std::string> NameCheck::relink(const Name& name, const Diagnosis& diagnos
     TRY_VOID(parts_.durability.sync_file(call, inodes().intern(diagnosis.place.stat),
                                          *diagnosis.place.cached));
   TRY(const bool is_recovered, parts_.linkto.recover_last_copy(call, name.loc, name.answers));
-  if (is_recovered) return "turned it back into the file";
+  if (is_recovered) {
+    Name after = name;
+    TRY_VOID(look_up(after));
+    const bool is_back = std::ranges::any_of(after.answers, [&](const auto& answer) {
+      return answer && !is_linkto(answer) && answer->stat.gfid == diagnosis.stat.gfid;
+    });
+    return is_back ? "turned it back into the file" : "kept its data in /lost+found";
+  }
   if (is_single() || diagnosis.place.is_dir())
     TRY_VOID(parts_.linkto.remove_linkto(call, name.loc, diagnosis.child));
   else
@@ -159,21 +167,11 @@ Result<std::string> NameCheck::empty_linkto(LockedName& locked, const Diagnosis&
   return "emptied the linkto file";
 }
 
-/// The rename is one operation on one subvolume, and clients that have the file open keep it.
-Result<std::string> NameCheck::move_aside(const fsck::Suspect& suspect,
-                                          const Diagnosis& diagnosis) {
-  TRY(const fsck::LostFound lost_found, fsck::LostFound::open(xlator(), call_));
-  TRY(const Loc to, lost_found.free_name(diagnosis.stat.gfid.text()));
-  {
-    TRY(const LockedName locked, lock_unchanged(suspect, diagnosis));
-    const InodePtr file = inodes().intern(diagnosis.stat);
-    Xlator& holder = subvolume(diagnosis.child);
-    TRY_VOID(fsck::label(call_, holder, file, diagnosis.finding));
-    const Loc from = Loc::of(locked.name.loc.parent, suspect.name, file);
-    TRY_VOID(fsck::send(holder, call_, Rename{.from = from, .to = to}));
-  }
-  TRY_VOID(lost_found.complete(to));
-  return "moved to " + fsck::LostFound::path_of(to);
+Result<std::string> NameCheck::move_aside(const Name& name, const Diagnosis& diagnosis) {
+  const MigrationState file = migration_state(*name.answers[diagnosis.child]);
+  TRY(const std::string path,
+      parts_.linkto.move_to_lost_found(call_, name.loc, diagnosis.child, file, diagnosis.finding));
+  return "moved to " + path;
 }
 
 /// Clients that found the file by its gfid may write to the hidden copy, and they take no lock for

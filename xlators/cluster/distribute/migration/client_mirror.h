@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
@@ -25,6 +26,8 @@ Result<typename F::Reply> MigrationClient::send_to(Child child, Call& call, F& o
   if constexpr (FdFop<F>) {
     TRY(op.fd, fd_on(child, call, op.fd));
   }
+  if constexpr (std::same_as<F, Write>)
+    if (op.fd->flags() & O_APPEND) op.xdata.set_int(linkto_writes::not_if_disposable, 1);
   return at(child, call, op);
 }
 

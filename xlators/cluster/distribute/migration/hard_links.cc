@@ -1,7 +1,9 @@
 // Finds all names of a file on the source and on the target. They migrate together.
 #include <algorithm>
+#include <utility>
 
 #include "protocol/lookup_keys.h"
+#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
@@ -100,15 +102,18 @@ Result<std::vector<Loc>> Migrator::existing_names(Job& job, Child child,
 }
 
 /// The target may have a stale linkto file of a removed name, which would become a name of the file
-/// again. Such names are collected for repair.
+/// again, even if only one brick has it. Such names are collected for repair.
 /// errors  again: there was one. Suspends; cost 1 round trip, 2 when there is one
 Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
   Call call = call_;
-  const Result<MigrationState> there = steps_.read_state(call, job.inode, job.target);
-  if (!there && is_absent(there.error().code)) return Void{};
-  if (!there) return std::unexpected(there.error());
-  if (there->stat.nlink <= names_expected) return Void{};
-  TRY(job.strays, names_on(job, job.target, job.names));
+  Lookup look{.loc = Loc::of(job.inode)};
+  look.xdata.set_int(lookup_keys::all_gfid2path, static_cast<std::int64_t>(0));
+  TRY(const auto there, unless_gone(at(job.target, call, look)));
+  if (!there) return Void{};
+  const std::int64_t links =
+      there->xdata.get_int(cluster::most_links_key).value_or(there->stat.nlink);
+  if (std::cmp_less_equal(links, names_expected)) return Void{};
+  TRY(job.strays, existing_names(job, job.target, recorded_names(there->xdata, job.names)));
   return raise(Errno::again, "the target has a stale linkto file of a removed hard link");
 }
 

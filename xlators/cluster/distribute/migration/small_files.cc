@@ -33,7 +33,7 @@ bool has_holes(const Iatt& stat) { return stat.blocks * 512 < stat.size; }
 
 /// Returns no outcome if the file needs the general path; at most its linkto file was created then.
 /// The caller holds the file lock and the namespace lock.
-/// Suspends; cost 20 round trips
+/// Suspends; cost 21 round trips
 Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) {
   std::optional<Outcome> general_path;
   Call call = call_;
@@ -59,6 +59,7 @@ Result<std::optional<Migrator::Outcome>> Migrator::migrate_small_file(Job& job) 
   if (space_objection(job, job.stat, job.target)) return general_path;
   TRY(const bool is_made, make_target(job));
   if (!is_made) return general_path;
+  TRY_VOID(check_target(job, 1));
   // As in `begin`. The hashed subvolume has the namespace lock instead.
   if (job.target != hashed)
     TRY_VOID(job.file_lock->lock_inode(job.target, job.inode, dht_keys::turn_domain, Flock::write));

@@ -101,8 +101,8 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   TRY(const bool has_moved, end_orphaned_migrations(call, answers));
   TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
-  TRY(const bool is_recovered, recover_last_copy(call, loc, answers));
-  if (is_recovered) answers = ask_all(call, loc, with_own_keys(xdata));
+  TRY(const bool has_copy, recover_last_copy(call, loc, answers));
+  if (has_copy) answers = ask_all(call, loc, with_own_keys(xdata));
   TRY(Place place, evaluator_.evaluate(loc, hashed, answers));
   if (place.is_dir()) return place;
   if (place.is_partial) {
@@ -123,13 +123,6 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
         call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {
       is_migrating = true;
-      // A descriptor from before a migration may write to the linkto file, which would then be
-      // recovered as the last copy once the file is deleted.
-      if (place.exists() && phase_of(place.stat) == Phase::normal &&
-          answers[child]->stat.gfid == place.stat.gfid &&
-          migration_state(*answers[child]).role == MigrationState::Role::none)
-        TRY_VOID(
-            unless_gone(steps_.set_disposable(call, inodes().intern(answers[child]->stat), child)));
       continue;
     }
     if (!removed && child == hashed) return std::unexpected(removed.error());

@@ -5,6 +5,10 @@
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
+namespace ashlar::fsck {
+struct Finding;
+}
+
 namespace ashlar::distribute {
 
 /// Restores the rule that a name's hashed subvolume has either the data or a linkto file that
@@ -68,8 +72,9 @@ class LinktoRepair : NameComponent {
   ///         notconn: the name does not lead to the file, and the outcome is unknown
   /// Suspends; cost 0, or that of two repairs
   Result<Void> confirm_name(Call& call, const Loc& loc, NamespaceLock& lock, const NewName& made);
-  /// Turns a linkto file that is the last copy of its file back into the file. `answers` are those
-  /// of all subvolumes for a locked name. Returns true if the name leads to a file again.
+  /// Rescues the linkto files that hold the last copy of a file. `answers` are those of all
+  /// subvolumes for a locked name. A complete copy becomes the file again if the name is free, and
+  /// any other goes to /lost+found. Returns true if there was one.
   /// errors  those of a subvolume that may have the file; the copy must then be kept
   /// Suspends; cost 0, or 1 round trip when a linkto file holds data, and 3 more to recover it
   Result<bool> recover_last_copy(Call& call, const Loc& loc, const Answers<Lookup>& answers);
@@ -81,8 +86,23 @@ class LinktoRepair : NameComponent {
   /// subvolumes, which this client does not know yet.
   /// Suspends; cost 1 round trip
   Result<bool> has_all_names(Call& call, const InodePtr& directory);
+  /// Renames what `child` has under the name `from` into the volume's /lost+found, durably, and
+  /// returns its new path. A linkto file or a replaced file becomes an ordinary file there, and
+  /// clients that have it open keep it. The caller holds the namespace lock of `from`, and may
+  /// hold any other lock. `finding` says why the file is there, and is stored with it.
+  /// errors  io: /lost+found cannot be used · those of subvolumes
+  /// Suspends; cost about 12 round trips
+  Result<std::string> move_to_lost_found(const Call& call, const Loc& from, Child child,
+                                         const MigrationState& file, const fsck::Finding& finding);
 
  private:
+  Result<std::optional<Child>> find_last_copy(Call& call, const Answers<Lookup>& answers,
+                                              const Iatt& file);
+  Result<Void> revive(Call& call, const Loc& loc, Child child, const MigrationState& copy);
+  Result<Void> set_aside(Call& call, const Loc& loc, Child child, const MigrationState& copy);
+  Result<Void> make_ordinary(Call& call, Child child, const MigrationState& linkto);
+  Result<Loc> free_name_in_lost_found(Call& call, const Gfid& file);
+  Result<Void> run_beside_locks(const Call& caller, std::function<Result<Void>(Call&)> work);
   Result<Void> withdraw_if_hidden(Call& call, const Loc& loc, const NewName& made);
   Result<Place> lock_and_repair(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,

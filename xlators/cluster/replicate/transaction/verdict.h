@@ -1,6 +1,7 @@
 // Derives the error of a failed change from the children's answers. Sends no fops.
 #pragma once
 
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/partial_write.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/change_outcome.h"
@@ -28,6 +29,12 @@ std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<
                                  Error otherwise) {
   Error error = most_relevant_error(answers);
   if constexpr (std::same_as<F, Write>) {
+    // If only linkto files have taken the write, the file itself is unchanged.
+    const ChildSet refused = failed_with(answers, linkto_writes::refused);
+    bool is_stray = !refused.empty() && refused == failed(answers);
+    for (const std::size_t child : succeeded(answers))
+      is_stray &= (*answers[child])->prestat.mode == (S_IFREG | S_ISVTX);
+    if (is_stray) return std::unexpected(std::move(error));
     const ChildSet with_data = succeeded(answers) - group.arbiters();
     const bool is_short = full_successes<F>(answers) != succeeded(answers);
     if (!with_data.empty() && (failed(answers).empty() ? is_short : error == Errno::nospc)) {

@@ -13,6 +13,8 @@
 #include <memory>
 
 #include "core/file_read.h"
+#include "core/reached.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"
 #include "protocol/streams/keys.h"
@@ -55,7 +57,7 @@ bool is_aligned(const std::vector<iovec>& parts) {
 }  // namespace
 
 Errno check_overwrite(const Node& node, const Dict& xdata) {
-  if (xdata.contains("glusterfs.avoid.overwrite")) {
+  if (xdata.contains(linkto_writes::from_migrator)) {
     const Result<bool> is_protected = node.has_xattr(names::protect_writes);
     if (!is_protected) return is_protected.error().code;
     if (*is_protected) return Errno::busy;
@@ -214,6 +216,27 @@ Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op, bool is_
   return ranges.back().end();
 }
 
+/// Refuses a write meant for a file that has migrated: a linkto file takes data only as an
+/// end of a migration. The ends of GlusterFS's migrations have no role, but have the file's size.
+/// cost  0, or 2 syscalls for a file with the mode of a linkto file
+Result<Void> check_not_stray(const Brick& brick, const Call& call, const Write& op,
+                             const Target& target) {
+  if (!is_linkto(target.before()) || call.is_internal() ||
+      op.xdata.contains(linkto_writes::from_migrator) ||
+      op.xdata.contains(linkto_writes::from_client))
+    return Void{};
+  TRY(const bool has_linkto, target.node().has_xattr(names::linkto));
+  if (!has_linkto) return Void{};
+  const Result<std::string> role = target.node().get_xattr("trusted.glusterfs.dht.move");
+  if (!role && role.error() != Errno::nodata) return std::unexpected(role.error());
+  const bool is_stray =
+      role ? role->starts_with('x') && op.xdata.contains(linkto_writes::not_if_disposable)
+           : target.before().st_size == 0;
+  if (!is_stray) return Void{};
+  reached("a linkto file refuses a write");
+  return brick.fail(linkto_writes::refused, "the file has migrated to another subvolume");
+}
+
 /// A failure does not stop the write. Posix::flush_times() meets the same error, and reports it.
 void announce_write(const Target& target, const Settings& settings, const Call& call, bool grows) {
   if (settings.options.ctime && (call.time_flags & time_flags::mtime) != 0)
@@ -250,6 +273,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     std::unique_lock<std::mutex> lock;
     if (is_atomic) lock = std::unique_lock(target.object().update);
     TRY_VOID(target.resolve_open());
+    TRY_VOID(check_not_stray(*brick_, call, op, target));
     if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset))
       return fail(Errno::nospc, name());
     reply.prestat = target.iatt();

@@ -19,6 +19,13 @@ class LastCopy : public MoveTest {
     if (!mark.empty()) set("trusted.glusterfs.dht.move", mark);
     EXPECT_EQ(::chmod(path.c_str(), 01000), 0);
   }
+  /// The contents of all files in /lost+found.
+  static std::string lost_and_found(PathClient user) {
+    std::string all;
+    for (const std::string& name : user.list("lost+found").value_or(std::vector<std::string>()))
+      all += user.content("lost+found/" + name).value_or("?");
+    return all;
+  }
   /// Runs `act` on a new client of a volume of one brick, then of two. Directory "d" has only the last copy `path`.
   void with_last_copy(const std::function<void(PathClient&, const std::string& path)>& act) {
     for (const std::size_t count : {std::size_t{1}, std::size_t{2}})
@@ -28,7 +35,7 @@ class LastCopy : public MoveTest {
         ASSERT_TRUE(maker.mkdir("d"));
         const std::string path = "d/" + name_on(0, "d", "f");
         ASSERT_TRUE(maker.make_file(path, "precious"));
-        disguise(0, path, 1);
+        disguise(0, path, 1, "t 0640 8");
         PathClient user = client();
         act(user, path);
         EXPECT_TRUE(is_data_on(0, path));
@@ -37,9 +44,9 @@ class LastCopy : public MoveTest {
   }
 };
 
-TEST_F(LastCopy, ALookupRecoversItWithAPrivateMode) {
+TEST_F(LastCopy, ALookupRecoversItWithItsMode) {
   with_last_copy([](PathClient& user, const std::string& path) {
-    EXPECT_EQ(user.stat(path).value_or(Iatt{}).mode, S_IFREG | 0600u);
+    EXPECT_EQ(user.stat(path).value_or(Iatt{}).mode, S_IFREG | 0640u);
   });
 }
 
@@ -64,12 +71,66 @@ TEST_F(LastCopy, ItsNameIsTaken) {
   });
 }
 
+TEST_F(LastCopy, WithoutARoleItGoesToLostAndFound) {
+  const std::vector<std::function<bool(PathClient&, const std::string&)>> uses = {
+      [](PathClient& user, const std::string& path) { return is_gone(user.stat(path)); },
+      [](PathClient& user, const std::string&) { return user.list("d").value().empty(); },
+      [](PathClient& user, const std::string&) { return user.rmdir("d").has_value(); },
+      [](PathClient& user, const std::string& path) { return user.create(path).has_value(); }};
+  for (const std::size_t count : {1U, 2U})
+    for (std::size_t use = 0; use < uses.size(); ++use)
+      with(
+          count,
+          [&] {
+            SCOPED_TRACE(testing::Message() << count << " bricks, use " << use);
+            PathClient maker = client(), user = client();
+            ASSERT_TRUE(maker.mkdir("d"));
+            const std::string path = "d/" + name_on(0, "d", "f");
+            ASSERT_TRUE(maker.make_file(path, "doubtful"));
+            disguise(0, path, 1);
+            EXPECT_TRUE(uses[use](user, path));
+            EXPECT_EQ(lost_and_found(client()), "doubtful");
+          },
+          use + 1);
+}
+
+TEST_F(LastCopy, WithoutARoleItComesBackUnderNoneOfItsNames) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::vector names = {name_on(0, "", "f"), name_on(0, "", "g")};
+    ASSERT_TRUE(user.make_file(names[0], "doubtful"));
+    ASSERT_TRUE(user.link(names[0], names[1]));
+    disguise(0, names[0], 1);
+    for (const auto& found :
+         parallel(names, [&](const std::string& name) { return user.stat(name); }))
+      EXPECT_TRUE(is_gone(found));
+    EXPECT_EQ(lost_and_found(client()), "doubtful");
+  });
+}
+
+TEST_F(LastCopy, ItStaysWhileLostAndFoundIsOpenToOtherUsers) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(0, "", "f");
+    ASSERT_TRUE(user.make_file(name, "doubtful"));
+    ASSERT_TRUE(user.mkdir("lost+found", 0777));
+    disguise(0, name, 1);
+    EXPECT_EQ(user.stat(name).error().code, Errno::io);
+    ASSERT_TRUE(user.rmdir("lost+found"));
+    EXPECT_TRUE(is_gone(user.stat(name)));
+    EXPECT_EQ(lost_and_found(client()), "doubtful");
+  });
+}
+
 TEST_F(LastCopy, ItLeavesABrickThatIsRemoved) {
   with(2, [&] {
     PathClient user = client();
     const std::string name = name_on(1, "", "f");
     ASSERT_TRUE(user.make_file(name, "precious"));
-    disguise(1, name, 0);
+    disguise(1, name, 0, "t 0640 8");
+    const std::string without_role = name_on(1, "", "g");
+    ASSERT_TRUE(user.make_file(without_role, "doubtful"));
+    disguise(1, without_role, 0);
     auto& distribute = static_cast<Distribute&>(*graph_of_last_client().find(dht));
     ASSERT_TRUE(distribute.reconfigure(
         {{"rebalance-cmd", "5"}, {"decommissioned-bricks", "vol-client-1"}}));
@@ -77,6 +138,7 @@ TEST_F(LastCopy, ItLeavesABrickThatIsRemoved) {
     task.run();
     EXPECT_EQ(task.counters().failures, 0u);
     EXPECT_EQ(client({0}).content(name).value_or(""), "precious");
+    EXPECT_EQ(lost_and_found(client({0})), "doubtful");
   });
 }
 
@@ -146,7 +208,8 @@ TEST_F(LastCopy, AnOpenLinktoFileThatARenameLeavesDoesNotBringTheFileBack) {
     ASSERT_TRUE(other.unlink(renamed));
     const auto names = client().list("");
     ASSERT_TRUE(names);
-    EXPECT_TRUE(names->empty());
+    EXPECT_EQ(std::ranges::count(*names, file.name), 0);
+    EXPECT_EQ(lost_and_found(client()), "data");
   });
 }
 
