@@ -36,6 +36,7 @@ constexpr HealForm heal_forms[] = {
     {"info"},
     {"info", "summary"},
     {"info", "split-brain"},
+    {"split-brain", "accept-fragments", "*"},
     {"split-brain", "bigger-file", "*"},
     {"split-brain", "latest-mtime", "*"},
     {"split-brain", "source-brick", "*"},

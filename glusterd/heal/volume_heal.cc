@@ -4,6 +4,7 @@
 
 #include "glusterd/heal/heal.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/disperse/accept_fragments.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -242,8 +243,13 @@ Outcome<Void> check_file(const std::string& file) {
 }
 
 Outcome<Json> split_brain(Services& services, const HealQuery& query) {
-  TRY_VOID(check_for_tool(query, false));
   const std::string form = query.word(1);
+  const bool accepts_fragments = form == "accept-fragments";
+  if (accepts_fragments && !has_type(query.volume, VolumeType::disperse))
+    return tool_error(fmt::format("Volume {} is not dispersed, so its files have no fragments.",
+                                  query.volume.name),
+                      EINVAL, 1);
+  TRY_VOID(check_for_tool(query, accepts_fragments));
   const bool names_brick = form == "source-brick";
   const std::string file = query.word(names_brick ? 3 : 2);
   Json more = {{"file", file}};
@@ -259,6 +265,7 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
   }
   if (!file.empty() || !names_brick) TRY_VOID(check_file(file));
   const HealOp operation = names_brick             ? HealOp::source_brick
+                           : accepts_fragments     ? accept_fragments_op
                            : form == "bigger-file" ? HealOp::bigger_file
                                                    : HealOp::latest_mtime;
   Result<Json> answer = ask(services, query, operation, more);

@@ -10,6 +10,7 @@
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
+#include "protocol/disperse/accept_fragments.h"
 #include "protocol/heal.h"
 #include "protocol/monitoring/heal_progress.h"
 
@@ -102,6 +103,7 @@ Result<Json> report_heal_progress(Graph& graph, const Json&) {
 
 Result<Json> answer_heal_question(Graph& graph, const Json& question) {
   const auto op = static_cast<HealOp>(question.at("op").get<int>());
+  if (op == accept_fragments_op) return resolve_split_brain(graph, op, question);
   switch (op) {
     case HealOp::index:
       return launch_heal(graph, heal_names::launch_index);

@@ -8,6 +8,7 @@
 
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/name_conflicts.h"
+#include "protocol/disperse/accept_fragments.h"
 #include "protocol/fops/file_client.h"
 
 namespace ashlar {
@@ -134,7 +135,9 @@ Result<Json> resolve_split_brain(Graph& graph, HealOp op, const Json& question) 
   TRY(std::vector<Xlator*> groups, replica_sets(graph));
   const std::string file = question.value("file", "");
   if (op != HealOp::source_brick) {
-    std::erase_if(groups, [](const Xlator* set) { return set->type() != "cluster/replicate"; });
+    const std::string_view type =
+        op == accept_fragments_op ? "cluster/disperse" : "cluster/replicate";
+    std::erase_if(groups, [&](const Xlator* set) { return set->type() != type; });
     return resolve_file(Resolver(graph, op, {}), groups, file);
   }
   const auto number = question.at("group").get<std::size_t>();

@@ -195,6 +195,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
       "volume geo-replication <VOLNAME> promote [force]",
       "volume heal <VOLNAME> progress",
+      "volume heal <VOLNAME> split-brain accept-fragments <FILE>",
       "volume provisioner <VOLNAME> {add <NAME> <DIRECTORY> | list | remove <NAME>}",
       "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
       "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
