@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "tests/sim/copies.h"
+
 namespace ashlar::sim {
 namespace {
 
@@ -48,6 +50,10 @@ Result<Void> IdleWriter::play(Operator& keeper, Process& idle, Process& other) {
   keeper.migrate_all(!is_cold);
   TRY_VOID(extend_files(other, "-away"));
   TRY_VOID(rename_files(other, "-away", ""));
+  if (random_.one_in(2)) {
+    this_fiber::sleep_for(caches_max);
+    TRY_VOID(write_by_gfid(idle, files_.back()));
+  }
   keeper.migrate_all(is_cold);
   if (random_.one_in(3)) TRY_VOID(extend_files(other, ""));
   this_fiber::sleep_for(caches_max);
@@ -88,6 +94,21 @@ Result<Void> IdleWriter::extend_files(Process& process, const std::string& suffi
     TRY(const OpenFilePtr open, open_path(session, file.path + suffix));
     TRY_VOID(write(session, *open, file, 1 + random_.below(Object::blocks_max - 1)));
   }
+  return Void{};
+}
+
+/// A write by gfid goes to where the client last saw the file, which may have a linkto file by now.
+Result<Void> IdleWriter::write_by_gfid(Process& idle, File& file) {
+  Session session(cluster_, idle, idle_owner);
+  if (!file.open->fd) return fail(Errno::badfd, "sim", "a graph switch has lost it");
+  const FdPtr fd = Fd::anonymous(file.open->fd->inode(), O_RDWR);
+  file.content.content.at(0) = idle_owner * 1000 + ++numbers_;
+  TRY_VOID(session.write(fd, 0, file.content.content.at(0)));
+  TRY_VOID(session.send(Fsync{.fd = fd}));
+  for (const std::size_t brick : cluster_.volume().bricks())
+    if (const Copy copy = copies_on(cluster_.path(brick))[file.path];
+        !copy.linkto.empty() && !copy.data.empty())
+      return fail(Errno::proto, "sim", "the linkto file of " + file.path + " has taken data");
   return Void{};
 }
 

@@ -35,6 +35,7 @@ class IdleWriter {
   Result<Void> create_files(Process& process);
   Result<Void> rename_files(Process& process, const std::string& from, const std::string& to);
   Result<Void> extend_files(Process& process, const std::string& suffix);
+  Result<Void> write_by_gfid(Process& idle, File& file);
   Result<Void> use_again(Process& idle, Process& other, File& file);
   Result<Void> write(Session& session, OpenFile& open, File& file, std::size_t block);
 
