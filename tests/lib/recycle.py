@@ -11,7 +11,7 @@ def command(*words, uid=0):
 
 
 def recycle(mount, *words, uid=0, check=True):
-    return mount.node.run(command(*words, uid=uid), check=check)
+    return mount.node.run(command(*words, uid=uid), check=check, timeout_s=900)  # a tree can be large
 
 
 def listed(mount, *words, uid=0):
