@@ -164,8 +164,6 @@ class Cluster {
   std::map<std::string, std::size_t> deletions;
   /// Files with a change of data that has failed.
   std::set<Gfid> interrupted_files;
-  /// Files whose deletion was interrupted, and may have left a link in the recycle bin.
-  std::set<Gfid> interrupted_deletions;
 
  private:
   struct Brick {

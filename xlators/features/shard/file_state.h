@@ -86,7 +86,7 @@ struct FileState {
   /// The attributes of the whole file, as last seen.
   Iatt stat;
   std::uint64_t truncations = 0;
-  /// SizeKeeper::changes() when this client last began or ended a size update or read the size under
+  /// SizeKeeper::changes() when this client last began or ended an update or read the size under
   /// its lock, and when the cached size or count of truncations last changed.
   std::uint64_t size_owned_at = 0, size_changed_at = 0;
   Nanos posix_locked_at{0};  ///< When this client was last granted a POSIX lock on the file.
