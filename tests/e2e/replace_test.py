@@ -126,7 +126,8 @@ def no_increment_is_lost(box, kind):
             wait_until(min(total(counter) + 200, 800))
             volume.start("force")
         wait_until(CLIENTS * INCREMENTS)
-        assert [client.answer() for client in clients] == ["ok"] * CLIENTS
+        answers = [client.answer() for client in clients]
+        assert answers == ["ok"] * CLIENTS, answers
     assert total(counter) == CLIENTS * INCREMENTS
     assert int(rebalance.wait_until_done(volume, "rebalance", volume.name)["files"]) > 0
 
