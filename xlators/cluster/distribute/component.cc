@@ -59,8 +59,7 @@ Result<Void> Component::check_no_rename(const Call& call, const Loc& loc,
 std::optional<RenameRecord> Component::rename_at(const Result<Lookup::Reply>& answer) const {
   if (!answer || is_linkto(answer)) return std::nullopt;
   std::optional<RenameRecord> record = rename_in(answer->xdata);
-  // A tool that copies xattrs may have put it on another object.
-  return record && record->gfid == answer->stat.gfid ? record : std::nullopt;
+  return record && record->concerns(answer->stat.gfid) ? record : std::nullopt;
 }
 
 Result<bool> Component::resolve_rename_of(const Error& error) {

@@ -127,8 +127,9 @@ class Worm final : public EveryFopXlator<Worm> {
       if constexpr (AnyOf<F, Setxattr, Fsetxattr>) {
         for (const auto& [key, value] : op.dict)
           if (worm::Retention::is_own_xattr(key.text())) return raise(Errno::perm);
-        // Distribute sets this first if a rename on another subvolume is to replace the file.
-        if (op.dict.contains(keys::dht_linkto)) TRY_VOID(retention.check_removal(call, target));
+        // Distribute sets these first if a rename on another subvolume is to replace the file.
+        if (op.dict.contains(keys::dht_linkto) || op.dict.contains("trusted.glusterfs.dht.rename"))
+          TRY_VOID(retention.check_removal(call, target));
       }
       return next(call, op);
     }

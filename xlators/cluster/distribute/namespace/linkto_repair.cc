@@ -11,7 +11,9 @@
 
 #include <algorithm>
 
+#include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/check/messages.h"
 #include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/fops/gone.h"
@@ -90,6 +92,23 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
   return has_changed;
 }
 
+/// A linkto file that leads to nothing may reserve the name for a rename that has yet to commit.
+/// errors  as check_no_rename · that of the subvolume with the file
+/// Suspends; cost 1 round trip for each such linkto file
+Result<Void> LinktoRepair::check_not_reserved(Call& call, const Loc& loc,
+                                              const Answers<Lookup>& answers) {
+  for (const Result<Lookup::Reply>& answer : answers) {
+    const auto target = answer ? migration_state(*answer).linkto_target() : std::nullopt;
+    if (!target || answers[*target] || !is_absent(answers[*target].error().code)) continue;
+    Call root = as_root(call);
+    Lookup look{.loc = Loc::of(inodes().intern(answer->stat.gfid)), .xdata = with_own_keys({})};
+    const Result<Lookup::Reply> file = at(*target, root, look);
+    if (!file && !is_absent(file.error().code)) return std::unexpected(file.error());
+    TRY_VOID(check_no_rename(call, loc, {file}));
+  }
+  return Void{};
+}
+
 /// One attempt. A migrator that does not hold the namespace lock, such as GlusterFS's, can finish
 /// between the replies, so that the file is seen nowhere.
 /// is_repeated   the attempt before has not found the file either
@@ -98,6 +117,7 @@ Result<bool> LinktoRepair::end_orphaned_migrations(Call& call, const Answers<Loo
 Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed, const Dict& xdata,
                                         bool is_repeated, bool& is_migrating) {
   TRY(Answers<Lookup> answers, heal_.ask_all_locked(call, loc, hashed, xdata));
+  TRY_VOID(check_not_reserved(call, loc, answers));
   TRY(const bool has_moved, end_orphaned_migrations(call, answers));
   TRY(const bool is_clear, remove_links_under_directory(call, loc, hashed, answers));
   if (has_moved || is_clear) answers = ask_all(call, loc, with_own_keys(xdata));
@@ -112,7 +132,7 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
   remove_strays(call, loc, place, answers);
   // A replaced file there would regain the name once the former linkto file is gone.
   if (place.stray_at == hashed && answers[hashed]) TRY_VOID(check_no_stray(loc, place));
-  if (place.exists()) TRY_VOID(update_flag(call, loc, place, answers));
+  if (place.exists()) drop_stale_flag(call, loc, place);
   const bool needs_linkto = place.exists() && place.cached != hashed;
   for (Child child = 0; child < answers.size(); ++child) {
     if (!is_linkto(answers[child]) || (child == hashed && needs_linkto)) continue;
@@ -206,107 +226,82 @@ Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) co
           describe(loc), child_name(*place.stray_at)));
 }
 
-/// Removes what interrupted renames and migrations left under a name that leads to another file.
-/// Data without another name is kept, because it may be needed. The caller holds the namespace
-/// lock.
-/// Suspends; cost 1 round trip for each
+/// Takes the name from the other files that have it. Only an empty file off the hashed subvolume
+/// stays, because the create that has left it may still be undone. The caller holds the namespace
+/// lock. Suspends; cost that of remove_stray for each
 void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
                                  const Answers<Lookup>& answers) {
+  if (!place.exists()) return;
   Call call = as_root(caller);
-  if (place.exists()) place.stray_at = evaluator_.unseen_successor(answers, *place.cached);
-  for (Child child = 0; child < answers.size(); ++child) {
+  place.stray_at = evaluator_.unseen_successor(answers, *place.cached);
+  for (const Child child : all_) {
     if (!answers[child] || is_linkto(answers[child])) continue;
     const Iatt& found = answers[child]->stat;
-    const bool is_left_by_rename = evaluator_.is_left_by_rename(answers, place, child);
-    if (!place.is_stray(child, found) && !place.is_origin(child, found) && !is_left_by_rename)
+    const bool is_blank = found.size == 0 && found.nlink == 1 && child != place.hashed &&
+                          migration_state(*answers[child]).is_ordinary() &&
+                          !rename_at(answers[child]);
+    if (!place.is_origin(child, found) &&
+        (is_blank || std::ranges::count(place.hidden, child) == 0))
       continue;
-    Unlink op{.loc = Loc::of(loc.parent, loc.name)};
-    op.xdata.set_text(keys::internal_fop, "yes");
-    // The repair goes on to remove the flag and the linkto file that tell the two files apart.
-    if (is_left_by_rename) op.xdata.set_int(unlink_keys::durable_unlink, 1);
-    // The migrator may have died before it synced the copy that stays.
-    Result<Void> removed = place.is_origin(child, found)
-                               ? durability_.sync_directory(call, loc.parent, *place.cached)
-                               : Void{};
-    if (removed)
-      if (const Result<Unlink::Reply> gone = durability_.unlink_on(child, call, op); !gone)
-        removed = std::unexpected(gone.error());
-    if (!removed) {
-      log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc),
-                   child_name(child), describe(removed.error()));
-      if (!is_absent(removed.error().code)) place.stray_at = child;
+    const Result<Void> removed = remove_stray(call, loc, place, answers, child);
+    if (removed) {
+      std::erase(place.hidden, child);
       continue;
     }
-    std::erase(place.hidden, child);
-    log_.info("{}: removed a leftover link to {} on {}", describe(loc),
-              answers[child]->stat.gfid.text(), child_name(child));
-    if (!place.is_origin(child, found)) continue;
-    if (const Result<Void> dropped =
-            steps_.drop_migration_xattrs(call, inodes().intern(found), *place.cached);
-        !dropped)
-      log_.info("{}: cannot remove the xattrs of its migration: {}", describe(loc),
-                describe(dropped.error()));
+    log_.warning("{}: cannot remove the leftover link on {}: {}", describe(loc), child_name(child),
+                 describe(removed.error()));
+    if (!is_absent(removed.error().code)) place.stray_at = child;
   }
 }
 
-/// Flags a file that hides another with content, and removes that flag once the other is gone. An
-/// empty file may appear later without harm, because the create that left it is in doubt.
-/// Suspends; cost 0 or 1 round trip
-Result<Void> LinktoRepair::update_flag(Call& call, const Loc& loc, Place& place,
-                                       const Answers<Lookup>& answers) {
-  // Clients go on using this file, so no later layout may make it count as replaced.
-  if (const auto successor =
-          place.cached.and_then([&](Child own) { return evaluator_.successor_of(answers, own); });
-      successor && successor != place.stray_at &&
-      std::ranges::count(place.hidden, *successor) > 0) {
-    log_.warning(
-        "{}: the outcome of an interrupted rename is unknown, and the renamed file stays "
-        "hidden on {}; `gluster volume check VOLNAME repair` moves it to /lost+found",
-        describe(loc), child_name(*successor));
-    return flag_rival(call, place, *successor, Gfid::null());
+/// The last name of a file that may hold acknowledged data goes to /lost+found.
+/// Suspends; cost 2 to 4 round trips, or that of move_to_lost_found
+Result<Void> LinktoRepair::remove_stray(Call& call, const Loc& loc, const Place& place,
+                                        const Answers<Lookup>& answers, Child child) {
+  invariant(child != place.cached, "a repair leaves the name to the file that it leads to");
+  const Iatt& found = answers[child]->stat;
+  const bool is_origin = place.is_origin(child, found);
+  if (child == place.hashed) TRY_VOID(directories_.withdraw_commit_hash(call, loc.parent, child));
+  if (!is_origin && found.nlink == 1 && !evaluator_.is_obsolete(answers, child)) {
+    const fsck::Finding finding{
+        .kind = fsck::Kind::duplicate_name,
+        .path = describe(Loc::of(loc.parent, loc.name)),
+        .condition = "the name leads to a file on " + child_name(*place.cached)};
+    TRY_VOID(move_to_lost_found(call, loc, child, migration_state(*answers[child]), finding));
+    return Void{};
   }
+  Unlink op{.loc = Loc::of(loc.parent, loc.name)};
+  op.xdata.set_text(keys::internal_fop, "yes");
+  // The migrator may have died before it synced the copy that stays.
+  if (is_origin) TRY_VOID(durability_.sync_directory(call, loc.parent, *place.cached));
+  // The caller goes on to remove the record and the linkto file that tell two files apart.
+  if (!is_origin) op.xdata.set_int(unlink_keys::durable_unlink, 1);
+  TRY_VOID(durability_.unlink_on(child, call, op));
+  log_.info("{}: removed a leftover link to {} on {}", describe(loc), found.gfid.text(),
+            child_name(child));
+  if (!is_origin) return Void{};
+  if (const Result<Void> dropped =
+          steps_.drop_migration_xattrs(call, inodes().intern(found), *place.cached);
+      !dropped)
+    log_.info("{}: cannot remove the xattrs of its migration: {}", describe(loc),
+              describe(dropped.error()));
+  return Void{};
+}
+
+/// Removes a flag without a record, which an earlier release has set. A file with several names may
+/// need it for another of them. Suspends; cost 0 or 1 round trip
+void LinktoRepair::drop_stale_flag(Call& call, const Loc& loc, Place& place) {
   const MigrationState state = migration_state(place.stat, place.xdata);
-  const auto with_content = std::ranges::find_if(
-      place.hidden, [&](Child child) { return answers[child]->stat.size > 0; });
-  if (with_content != place.hidden.end())
-    return state.has_linkto_xattr ? Void{} : flag_rival(call, place, *with_content, Gfid::null());
-  // A file with several names may hide a file under another of them.
-  if (state.role == MigrationState::Role::replaced && state.replaced_by.is_null() &&
-      place.hidden.empty() && !place.stray_at && place.stat.nlink == 1 && unflag(call, loc, place))
-    xattrs_.drop_from(place.xdata);
-  return Void{};
-}
-
-Dict LinktoRepair::rival_flag(Child other, const Gfid& successor) const {
-  Dict flag;
-  flag.set_text(DictKey(xattrs_.linkto), child_name(other));
-  flag.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
-  return flag;
-}
-
-/// A file with the mode of a linkto file or of a migration is not flagged, because the xattrs would
-/// mean something else there. Xattrs that a migration has set stay.
-Result<Void> LinktoRepair::flag_rival(const Call& caller, const Place& file, Child other,
-                                      const Gfid& successor) {
-  if (phase_of(file.stat) != Phase::normal) return Void{};
-  Call call = as_root(caller);
-  Setxattr set{.loc = Loc::of(inodes().intern(file.stat))};
-  if (migration_state(file.stat, file.xdata).role != MigrationState::Role::replaced)
-    set.flags = XATTR_CREATE;
-  set.dict = rival_flag(other, successor);
-  const Result<Setxattr::Reply> flagged = at(*file.cached, call, set);
-  if (!flagged && flagged.error() != Errno::exist) return std::unexpected(flagged.error());
-  return Void{};
-}
-
-bool LinktoRepair::unflag(Call& call, const Loc& loc, const Place& file) {
-  if (phase_of(file.stat) != Phase::normal) return false;
+  if (state.phase != Phase::normal || state.role != MigrationState::Role::replaced ||
+      rename_in(place.xdata) || !place.hidden.empty() || place.stray_at || place.stat.nlink > 1)
+    return;
   const Result<Void> dropped =
-      steps_.drop_migration_xattrs(call, inodes().intern(file.stat), *file.cached);
-  if (!dropped)
+      steps_.drop_migration_xattrs(call, inodes().intern(place.stat), *place.cached);
+  if (dropped)
+    xattrs_.drop_from(place.xdata);
+  else
     log_.info("{}: the file keeps its rename xattrs until the name is next repaired: {}",
               describe(loc), describe(dropped.error()));
-  return dropped.has_value();
 }
 
 Result<Iatt> LinktoRepair::make_linkto(Call& call, const Loc& loc, Child child, Child target,

@@ -37,18 +37,6 @@ class LinktoRepair : NameComponent {
   /// Checks that `repair_locked` removed all leftovers under the name.
   /// errors  notconn: it could not. Does not suspend
   Result<Void> check_no_stray(const Loc& loc, const Place& place) const;
-  /// Gives the file the xattrs which show that `other` has a file of the same name
-  /// (reply_evaluator.cc). `successor` is that file if it is to take over the name, and else null.
-  /// The caller holds the namespace lock.
-  /// Suspends; cost 1 round trip
-  Result<Void> flag_rival(const Call& caller, const Place& file, Child other,
-                          const Gfid& successor);
-  /// The xattrs that `flag_rival` sets.
-  Dict rival_flag(Child other, const Gfid& successor) const;
-  /// Removes the xattrs that `flag_rival` has set without a successor. A failure is logged, and
-  /// returns false.
-  /// Suspends; cost 1 round trip
-  bool unflag(Call& call, const Loc& loc, const Place& file);
   /// Creates a linkto file on `child` that points to `target`.
   /// errors  exist: another object has the name · those of the subvolume
   /// Suspends; cost 1 round trip, 2 if owner and group must be set separately
@@ -114,8 +102,10 @@ class LinktoRepair : NameComponent {
   Result<bool> remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
                                             const Answers<Lookup>& answers);
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
-  Result<Void> update_flag(Call& call, const Loc& loc, Place& place,
-                           const Answers<Lookup>& answers);
+  Result<Void> remove_stray(Call& call, const Loc& loc, const Place& place,
+                            const Answers<Lookup>& answers, Child child);
+  Result<Void> check_not_reserved(Call& call, const Loc& loc, const Answers<Lookup>& answers);
+  void drop_stale_flag(Call& call, const Loc& loc, Place& place);
 };
 
 }  // namespace ashlar::distribute

@@ -40,8 +40,8 @@ Result<Place> NameLookup::follow(Call& call, const Loc& loc, Child hashed, const
     return std::unexpected(link.error());
   }
   if (!is_linkto(link)) {
-    if (phase_of(link->stat) ==
-        Phase::linkto)  // an empty file of that mode, as applications may make them
+    // An application may have given an empty file that mode.
+    if (phase_of(link->stat) == Phase::linkto && !rename_at(link))
       return Place{.hashed = hashed,
                    .cached = hashed,
                    .stat = link->stat,

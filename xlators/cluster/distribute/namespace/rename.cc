@@ -1,26 +1,20 @@
 // Renames files across subvolumes (docs/internals/distribution.md).
 //
 // Four subvolumes can take part: SC has the source's data and SH is the hashed subvolume of its
-// name; DC and DH are the same for the destination. The data does not move. One rename on one brick
-// is the commit point. It is on DH whenever possible, because every lookup starts there:
+// name; DC and DH are the same for the destination. The data does not move, and SC alone says which
+// name the file has. If SC == DH and no other subvolume has a file of the new name, only step 2 and
+// the removal of the old linkto file remain.
 //
-// SC == DH        Rename the data on SC, replacing what DH has under the new name.
-// SC != DH, DC    Link the data to the new name on SC, where no lookup goes yet. Then rename the
-//                 linkto file of the old name on DH, creating it first if necessary.
-// SC == DC != DH  Rename the data on SC over the destination. Then rename the linkto file on DH.
-//
-// The file first gets the record of the rename, unless SC == DH and no other file has the new name.
-// A replaced file on another subvolume is flagged at the same time (reply_evaluator.cc). After the
-// commit point the old names are removed, data before linkto file, and the record with the last.
-// Each step is synced before another subvolume takes the next one. Otherwise a power loss could
-// undo only the new name, and leave neither the replaced file nor a name that leads to the renamed
-// one.
+// 1. Store the record on the file. Reserve the new name: store the record on a file to be replaced
+//    on another subvolume, or create a linkto file on DH if the name is free. Sync the reservation.
+// 2. Rename the file on SC. This is the commit point. Sync it if step 3 removes anything.
+// 3. Replace what DH has under the new name by a linkto file, remove the replaced file, and sync
+//    both. Remove the linkto file of the old name.
+// 4. Erase the record.
 //
 // Other clients: changes of either name and heals wait for the namespace locks, and a migration
-// waits for the file lock. A lookup of the new name finds the old destination before the commit
-// point and the file after it, never nothing. (If SC == DC, the linkto file and the data have
-// different gfids between the two renames, so the lookup waits for the lock.) A lookup of the old
-// name waits for the lock if it finds the record.
+// waits for the file lock. A lookup that finds the record, or a linkto file that does not lead to
+// its file, waits for the namespace locks too. tests/models/rename_across.py checks these rules.
 //
 // A step that fails, or is refused because a lock was lost, ends the attempt. The client then
 // releases its locks and resolves the record as any other client would (rename_recovery.cc).
@@ -31,6 +25,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/invariant.h"
 #include "protocol/brick/salvage.h"
 #include "protocol/cluster/before_setxattr.h"
 #include "protocol/delegation.h"
@@ -67,32 +62,25 @@ struct RenameFops::FileRename {
     request.from.inode = inode;
     request.to.inode = victim_inode;
     request.xdata.erase(s3_keys::durable_name);
+    // The condition was checked under the locks, and SC has nothing to check it against.
+    if (source != hashed && reserved_on()) request.xdata.erase(replace_condition::key);
     if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;
   }
   Child victim() const { return *to.cached; }  ///< DC.
   bool replaces_elsewhere() const { return replaces() && victim() != source; }
-  /// Whether the replaced file keeps the new name beyond the commit point.
-  bool leaves_victim() const { return replaces_elsewhere() && victim() != hashed; }
-  /// A subvolume on which another file has the new name after the commit point.
-  std::optional<Child> rival() const {
-    if (!to.hidden.empty()) return to.hidden.front();
-    return leaves_victim() ? to.cached : std::nullopt;
+  bool needs_record() const { return source != hashed || replaces_elsewhere(); }
+  /// The subvolume other than SC on which step 1 reserves the new name.
+  std::optional<Child> reserved_on() const {
+    const Child child = replaces() ? victim() : hashed;
+    return child == source ? std::nullopt : std::optional(child);
   }
-  bool needs_linkto() const { return source != hashed && source_hashed != hashed; }
-  /// Whether the data gets the new name as a second link, and a linkto file is the commit point.
-  bool needs_link() const { return source != hashed && (!replaces() || replaces_elsewhere()); }
-  bool needs_record() const { return source != hashed || rival(); }
-  /// The request that renames the linkto file on DH.
-  Rename linkto() const {
-    Rename request = data();
-    request.xdata.clear();
-    salvage::exempt(request.xdata);
-    request.xdata.set_text(keys::internal_fop, "yes");
-    // The condition travels with the commit point. A linkto file has the gfid of its file.
-    if (const auto expected = replace_condition::expected_in(op.xdata); expected && needs_link())
-      request.xdata.set_gfid(replace_condition::key, *expected);
-    return request;
+  /// Whether step 3 renames a linkto file of the old name on DH.
+  bool redirects() const { return replaces() && source != hashed; }
+  /// Whether step 3 unlinks the replaced file, and the linkto file of the old name.
+  bool unlinks_victim() const { return replaces_elsewhere() && victim() != hashed; }
+  bool unlinks_linkto() const {
+    return source_hashed != source && !(redirects() && source_hashed == hashed);
   }
 };
 
@@ -105,6 +93,12 @@ Rename::Reply unchanged(const Place& from, const Place& to) {
           .postoldparent = from.postparent,
           .prenewparent = to.postparent,
           .postnewparent = to.postparent};
+}
+
+/// Adds the commit lock to the locks of both names. Suspends; cost 0 or 1 round trip
+Result<Void> lock_commit(NamespaceLock& lock, Child source, const InodePtr& file) {
+  if (std::ranges::count(lock.hashed, source) > 0) return Void{};
+  return lock.locks.lock_inode(source, file, commit_domain, Flock::write);
 }
 
 /// Whether the name leads to another file or subvolume than before it was locked.
@@ -174,8 +168,10 @@ std::optional<Result<Rename::Reply>> RenameFops::rename_if_as_seen(Call& call, c
   Result<NamespaceLock> lock = name_locks_.try_lock(call, names, files);
   if (!lock) return {};
   bool is_current = false;
+  Result<Void> may_commit;
   Nursery nursery;
   nursery.spawn([&] { is_current = name_locks_.has_current_ranges(*lock, names); });
+  nursery.spawn([&] { may_commit = lock_commit(*lock, files[0].first, files[0].second); });
   // Across subvolumes, the first change stores the record and the flags.
   const Child source = files.front().first;
   const std::array is_flagged = {source != lock->hashed[1] || source != files.back().first,
@@ -189,7 +185,7 @@ std::optional<Result<Rename::Reply>> RenameFops::rename_if_as_seen(Call& call, c
     });
   });
   nursery.join();
-  if (!is_current) return {};
+  if (!is_current || !may_commit) return {};
   const std::optional<Place> from = place_if_plain(names[0], lock->hashed[0], answers[0]);
   const std::optional<Place> to = place_if_plain(names[1], lock->hashed[1], answers[1]);
   const auto is_locked = [&](const Place& place, std::size_t i) {
@@ -315,14 +311,15 @@ Result<Rename::Reply> RenameFops::rename_file(Call& call, const Rename& op, cons
   if (attempt.must_restart) return raise(Errno::again);
   // A file has room for one record, and the rename of another of its names may have left one.
   for (const Place* file : {&from, &to})
-    if (const auto record = rename_in(file->xdata); record && record->gfid == file->stat.gfid)
+    if (const auto record = rename_in(file->xdata); record && record->concerns(file->stat.gfid))
       return unresolved(call, *record);
   TRY_VOID(remove_.remove_other_holders(lock.call, old_name, from));
   if (to.exists()) TRY_VOID(remove_.remove_other_holders(lock.call, new_name, to));
+  TRY_VOID(lock_commit(lock, *from.cached, inode));
   return rename_locked(call, op, lock, from, to, attempt);
 }
 
-/// Takes the steps of the rename. The caller holds the locks of both files and both names.
+/// Takes the steps of the rename. The caller holds all its locks.
 Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, NamespaceLock& lock,
                                                 const Place& from, const Place& to,
                                                 Attempt& attempt) {
@@ -345,14 +342,15 @@ Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, Na
   // connection. It is not guarded, because nothing would tell a second attempt that it happened.
   Call& steps = job.needs_record() ? lock.call : call;
   Result<Rename::Reply> carried = [&]() -> Result<Rename::Reply> {
-    TRY_VOID(record_rename(steps, job, attempt));
-    TRY_VOID(prepare_names(steps, job));
+    if (job.needs_record()) TRY_VOID(prepare(steps, job, attempt));
     TRY_VOID(check_locks(steps));
     attempt.is_committing = true;
     return commit_rename(steps, job);
   }();
-  // A brick sees only its own part of the name, so the next lookup confirms its refusal.
+  // A brick sees only its own part of the name, so the next lookup confirms its refusal. A create
+  // takes no lock, and may have taken the name before it was reserved.
   attempt.must_restart = !carried && (is_absent(carried.error().code) ||
+                                      (carried.error() == Errno::exist && !attempt.is_committing) ||
                                       replace_condition::is_refusal(carried.error()));
   TRY(Rename::Reply reply, std::move(carried));
   attempt.is_committed = true;
@@ -373,99 +371,91 @@ Result<Rename::Reply> RenameFops::rename_locked(Call& call, const Rename& op, Na
   return reply;
 }
 
-/// Stores the record, and flags both files so that no brick removes their names without the
-/// namespace lock. Xattrs that the renamed file has may concern a migration or another of its
-/// names, and have the same effect. Suspends; cost 0 or 1 round trip
-Result<Void> RenameFops::record_rename(Call& call, const FileRename& job, Attempt& attempt) {
-  if (!job.needs_record()) return Void{};
-  const MigrationState state = migration_state(job.from.stat, job.from.xdata);
-  const std::optional<Child> rival = job.rival();
-  const bool is_flagged = state.is_ordinary() || (rival && state.phase == Phase::normal &&
-                                                  state.role == MigrationState::Role::replaced);
+/// The xattrs that keep a brick from removing the file's name without the namespace lock
+/// (reply_evaluator.cc). Those that a migration has left have the same effect, and stay.
+Dict RenameFops::flag_for(const Place& file, Child other, const Gfid& successor) const {
+  const MigrationState state = migration_state(file.stat, file.xdata);
+  Dict flag;
+  if (!state.is_ordinary() &&
+      (state.phase != Phase::normal || state.role != MigrationState::Role::replaced))
+    return flag;
+  flag.set_text(DictKey(xattrs_.linkto), child_name(other));
+  flag.set_text(DictKey(xattrs_.move), MigrationState::encode_replaced(successor));
+  return flag;
+}
+
+/// Step 1. The sync follows the record, so a client that gets the reservation's lock after this
+/// one has lost it finds the record too. Suspends; cost 1 or 2 round trips
+Result<Void> RenameFops::prepare(Call& call, const FileRename& job, Attempt& attempt) {
+  Dict flag = flag_for(job.from, job.reserved_on().value_or(job.hashed), Gfid::null());
   RenameRecord& record = attempt.unfinished.emplace(
       RenameRecord{.id = lane().new_gfid(),
                    .gfid = job.from.stat.gfid,
-                   .victim = job.replaces() ? job.to.stat.gfid : Gfid::null(),
                    .from = RenameRecord::Name::of(job.old_name),
                    .to = RenameRecord::Name::of(job.new_name),
-                   .hashed = child_name(job.hashed),
-                   .has_flag = state.is_ordinary() && job.to.hidden.empty()});
-  Result<Void> flagged;
+                   .subvolume = child_name(job.source),
+                   .has_flag = migration_state(job.from.stat, job.from.xdata).is_ordinary()});
+  if (job.replaces()) record.set_victim(job.to.stat);
+  Result<Void> marked;
+  Result<Iatt> linkto = Iatt{};
   Nursery nursery;
   if (job.replaces_elsewhere())
-    nursery.spawn([&] { flagged = linkto_.flag_rival(call, job.to, job.source, record.gfid); });
-  const Result<Void> stored = recovery_.store(
-      call, record, job.inode, {job.source},
-      is_flagged ? linkto_.rival_flag(rival.value_or(job.hashed), Gfid::null()) : Dict());
-  nursery.join();
-  if (!stored) return stored;
-  if (!flagged || record.is_stored || !rival) return flagged;
-  return linkto_.flag_rival(call, job.from, *rival, Gfid::null());
-}
-
-/// If the data stays off DH, gives DH a linkto file of the old name, and links the data to the new
-/// name unless it is to be renamed. No name leads elsewhere afterwards. Meanwhile syncs the flag of
-/// a replaced file that outlasts the commit point.
-/// Suspends; cost 0 to 2 round trips
-Result<Void> RenameFops::prepare_names(Call& call, const FileRename& job) {
-  Result<Iatt> linkto = Iatt{};
-  Result<Void> synced;
-  Nursery nursery;
-  if (job.leaves_victim())
-    nursery.spawn(
-        [&] { synced = durability_.commit_names(call, job.new_name.parent, job.victim()); });
-  if (job.needs_linkto())
     nursery.spawn([&] {
-      linkto = linkto_.make_linkto(call, job.old_name, job.hashed, job.source, job.from.stat);
+      marked = recovery_.store_on(call, record, job.victim_inode, job.victim(),
+                                  flag_for(job.to, job.source, record.gfid));
     });
-  const Result<Void> linked = job.needs_link() ? link_new_name(call, job) : Void{};
+  if (!job.replaces() || (job.redirects() && job.source_hashed != job.hashed))
+    nursery.spawn([&] {
+      linkto = linkto_.make_linkto(call, job.replaces() ? job.old_name : job.new_name, job.hashed,
+                                   job.source, job.from.stat);
+    });
+  // Only the record can decide between two files of one name.
+  const Result<Void> stored =
+      job.replaces_elsewhere()
+          ? recovery_.store_on(call, record, job.inode, job.source, std::move(flag))
+          : recovery_.store(call, record, job.inode, {job.source}, std::move(flag));
   nursery.join();
-  if (!linkto && linked) return std::unexpected(linkto.error());
-  return linked ? synced : linked;
+  TRY_VOID(stored);
+  TRY_VOID(marked);
+  TRY_VOID(linkto);
+  const std::optional<Child> reserved = job.reserved_on();
+  return reserved ? durability_.commit_names(call, job.new_name.parent, *reserved) : Void{};
 }
 
-Result<Void> RenameFops::link_new_name(Call& call, const FileRename& job) {
-  Link second{.from = Loc::of(job.inode), .to = job.new_name, .xdata = job.data().xdata};
-  second.to.inode = job.inode;
-  second.xdata.erase(replace_condition::key);
-  // The other steps are housekeeping, so the brick checks the whole rename with this one.
-  second.xdata.set_gfid(rename_keys::old_parent, job.old_name.pargfid());
-  second.xdata.set_text(keys::internal_fop, "yes");
-  second.xdata.set_text(dht_keys::force_replace, "yes");
-  const Result<Link::Reply> linked = at(job.source, call, second);
-  if (!linked && linked.error() != Errno::exist) return std::unexpected(linked.error());
-  if (!linked) {
-    // An interrupted rename left the link. A link to another file must not be touched.
-    Call root = as_root(call);
-    Lookup look{.loc = job.new_name};
-    TRY(const Lookup::Reply present, at(job.source, root, look));
-    if (present.stat.gfid != job.from.stat.gfid) return std::unexpected(linked.error());
-  }
-  return durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, job.source);
-}
-
-/// Makes the new name lead to the file.
+/// Step 2. After a failed sync the outcome is unknown, as after a lost reply.
+/// Suspends; cost 1 or 2 round trips
 Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& job) {
-  Call root = as_root(call);
-  if (job.needs_link()) return rename_and_sync(root, job, job.linkto(), job.hashed);
-  Result<Rename::Reply> reply = rename_and_sync(call, job, job.data(), job.source);
-  if (reply || reply.error() != Errno::acces || !job.replaces_elsewhere()) return reply;
-  // In a sticky directory a GlusterFS brick checks the owner of the linkto file, which can be a
-  // migrator or the file's former owner.
-  TRY_VOID(linkto_.give_linkto(call, job.source, job.to.stat));
-  return rename_and_sync(call, job, job.data(), job.source);
+  Rename op = job.data();
+  Result<Rename::Reply> reply = at(job.source, call, op);
+  if (!reply && reply.error() == Errno::acces && job.replaces_elsewhere() &&
+      job.source == job.hashed) {
+    // In a sticky directory a GlusterFS brick checks the owner of the linkto file, which can be a
+    // migrator or the file's former owner.
+    TRY_VOID(linkto_.give_linkto(call, job.source, job.to.stat));
+    op = job.data();
+    reply = at(job.source, call, op);
+  }
+  if (reply && (job.redirects() || job.unlinks_victim() || job.unlinks_linkto() ||
+                job.op.xdata.contains(s3_keys::durable_name)))
+    TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, job.source));
+  return reply;
 }
 
-/// Renames on one subvolume, and syncs that if others take part or the request asks for it. After a
-/// failed sync the outcome is unknown, as after a lost reply. Suspends; cost 1 or 2 round trips
-Result<Rename::Reply> RenameFops::rename_and_sync(Call& call, const FileRename& job, Rename op,
-                                                  Child child) {
-  TRY(Rename::Reply reply, at(child, call, op));
-  const bool is_alone =
-      job.source == job.hashed && job.source_hashed == job.hashed && !job.replaces_elsewhere();
-  if (!is_alone || job.op.xdata.contains(s3_keys::durable_name))
-    TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, child));
-  return reply;
+/// Makes sure that DH leads to the renamed file. Suspends; cost 1 or 2 round trips
+Result<Void> RenameFops::link_hashed(Call& call, const FileRename& job,
+                                     const RenameRecord& record) {
+  if (job.redirects()) {
+    Dict xdata;
+    salvage::exempt(xdata);
+    TRY_VOID(recovery_.redirect(call, record, job.hashed, std::move(xdata)));
+    return durability_.sync_new_name(call, job.new_name, record.gfid, job.hashed);
+  }
+  // An rmdir, or a lookup of GlusterFS, may have taken the reservation for a stale linkto file.
+  Call root = as_root(call);
+  Lookup look{.loc = job.new_name};
+  TRY(const Lookup::Reply found, at(job.hashed, root, look));
+  if (found.stat.gfid != record.gfid) return raise(Errno::stale, "another file has taken the name");
+  return Void{};
 }
 
 /// Removes an obsolete name from one subvolume. Suspends; cost 1 round trip
@@ -479,42 +469,37 @@ Result<Void> RenameFops::drop_name(Call& call, const Loc& name, Child child) {
   return Void{};
 }
 
-/// Removes the replaced file, the old name and the record. If anything is left, the record stays.
-/// errors  those of a subvolume that keeps the old name, which must be gone when a rename succeeds
-/// Suspends; cost 0 to 3 round trips
+/// Steps 3 and 4. If anything is left of the new name, the record stays.
+/// errors  those of DH, and as remove_final_linkto. Suspends; cost 0 to 3 round trips
 Result<Void> RenameFops::clean_up(Call& call, const FileRename& job, Attempt& attempt) {
-  Call root = as_root(call);
-  // The new name already leads to the file, whatever happens to the replaced one or a linkto file.
-  Result<Void> tidied;
+  invariant(attempt.is_committed && attempt.unfinished.has_value() == job.needs_record(),
+            "a rename removes a name only after its commit point, and while it has its record");
+  Result<Void> tidied, removed;
   Nursery nursery;
-  if (job.leaves_victim()) {
-    nursery.spawn([&] { tidied = drop_name(call, job.new_name, job.victim()); });
-  } else if (job.source != job.hashed && !job.needs_link()) {
-    Rename linkto = job.linkto();
-    if (const auto followed = at(job.hashed, root, linkto); !followed)
-      tidied = std::unexpected(followed.error());
-  }
-  Result<Void> removed = job.needs_link() ? drop_name(call, job.old_name, job.source) : Void{};
-  nursery.join();
-  if (!removed) return removed;
-  Nursery last;
-  // A replaced file with other names lives on, and loses its flag.
-  if (tidied && job.replaces_elsewhere() && job.to.stat.nlink > 1)
-    last.spawn([&] { linkto_.unflag(call, job.new_name, job.to); });
-  if (tidied && job.leaves_victim()) {
-    // Until this sync, a power loss can bring the replaced file back. The linkto file on DH then
-    // shows that it was replaced. If there is none, the record must stay to show it.
-    last.spawn([&] { tidied = durability_.commit_names(call, job.new_name.parent, job.victim()); });
-    if (job.source == job.hashed) last.join();
-  }
-  if (job.source_hashed != job.source && job.source_hashed != job.hashed)
-    last.spawn(
+  if (job.unlinks_linkto())
+    nursery.spawn(
         [&] { removed = linkto_.remove_final_linkto(call, job.old_name, job.source_hashed); });
-  Result<Void> erased;
-  if (tidied && attempt.unfinished)
-    erased = recovery_.erase(call, *attempt.unfinished, job.inode, {job.source});
-  last.join();
-  if (tidied) tidied = erased;
+  if (job.unlinks_victim())
+    nursery.spawn([&] {
+      tidied = drop_name(call, job.new_name, job.victim());
+      if (tidied) tidied = durability_.commit_names(call, job.new_name.parent, job.victim());
+    });
+  const Result<Void> linked =
+      job.source != job.hashed ? link_hashed(call, job, *attempt.unfinished) : Void{};
+  nursery.join();
+  TRY_VOID(linked);
+  if (tidied && attempt.unfinished) {
+    // A replaced file with other names lives on.
+    if (job.replaces_elsewhere() && job.to.stat.nlink > 1)
+      nursery.spawn([&] {
+        tidied =
+            recovery_.erase_on_victim(call, *attempt.unfinished, job.victim(),
+                                      !flag_for(job.to, job.source, job.from.stat.gfid).empty());
+      });
+    const Result<Void> erased = recovery_.erase(call, *attempt.unfinished, job.inode, {job.source});
+    nursery.join();
+    if (tidied) tidied = erased;
+  }
   if (tidied || !removed) attempt.unfinished.reset();
   if (!tidied)
     log_.warning("{}: cannot clean up after a rename: {}; the next lookup does it",

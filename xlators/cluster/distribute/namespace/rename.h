@@ -42,11 +42,10 @@ class RenameFops : NameComponent {
                                     const Place& to, Attempt& attempt);
   Result<Rename::Reply> rename_locked(Call& call, const Rename& op, NamespaceLock& lock,
                                       const Place& from, const Place& to, Attempt& attempt);
-  Result<Void> record_rename(Call& call, const FileRename& job, Attempt& attempt);
-  Result<Void> prepare_names(Call& call, const FileRename& job);
-  Result<Void> link_new_name(Call& call, const FileRename& job);
+  Dict flag_for(const Place& file, Child other, const Gfid& successor) const;
+  Result<Void> prepare(Call& call, const FileRename& job, Attempt& attempt);
   Result<Rename::Reply> commit_rename(Call& call, const FileRename& job);
-  Result<Rename::Reply> rename_and_sync(Call& call, const FileRename& job, Rename op, Child child);
+  Result<Void> link_hashed(Call& call, const FileRename& job, const RenameRecord& record);
   Result<Void> drop_name(Call& call, const Loc& name, Child child);
   Result<Void> clean_up(Call& call, const FileRename& job, Attempt& attempt);
   Result<Rename::Reply> rename_directory(Call& call, const Rename& op, const Place& target,

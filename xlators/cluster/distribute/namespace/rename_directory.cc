@@ -60,7 +60,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
                                               .victim = victim ? victim->stat.gfid : Gfid::null(),
                                               .from = RenameRecord::Name::of(old_name),
                                               .to = RenameRecord::Name::of(new_name),
-                                              .hashed = child_name(lock.hashed[1])});
+                                              .subvolume = child_name(lock.hashed[1])});
   std::vector<Child> moved;
   const Result<Void> stored = recovery_.store(lock.call, record, inode, all_, {});
   Result<Rename::Reply> reply =

@@ -7,10 +7,25 @@
 
 namespace ashlar::distribute {
 
+void RenameRecord::set_victim(const Iatt& file) {
+  constexpr std::uint64_t spread = 0x9e3779b97f4a7c15;
+  const std::uint64_t digest = static_cast<std::uint64_t>(file.mtime.sec) * 1'000'000'000 +
+                               file.mtime.nsec + file.size * spread;
+  for (std::size_t i = 0; i < sizeof digest; ++i)
+    id.bytes[sizeof digest + i] = static_cast<std::uint8_t>(digest >> (8 * i));
+  victim = file.gfid;
+}
+
+bool RenameRecord::is_unchanged_victim(const Iatt& file) const {
+  RenameRecord now{.id = id};
+  now.set_victim(file);
+  return now.victim == victim && now.id == id;
+}
+
 std::string RenameRecord::encode() const {
   return fmt::format("{}/{}/{}/{}/{}/{}/{}/{}/{}", id.text(), gfid.text(), victim.text(),
                      from.parent.text(), from.name, to.parent.text(), to.name, has_flag ? "f" : "-",
-                     hashed);
+                     subvolume);
 }
 
 std::optional<RenameRecord> RenameRecord::decode(std::string_view text) {
@@ -27,7 +42,7 @@ std::optional<RenameRecord> RenameRecord::decode(std::string_view text) {
                       .victim = gfid_at(2),
                       .from = {gfid_at(3), std::string(fields[4])},
                       .to = {gfid_at(5), std::string(fields[6])},
-                      .hashed = std::string(text),
+                      .subvolume = std::string(text),
                       .has_flag = fields[7] == "f"};
   if (record.gfid.is_null() || record.from.parent.is_null() || record.to.parent.is_null() ||
       record.from == record.to)

@@ -4,8 +4,7 @@
 // after it has lost them. A record that is found under these locks therefore belongs to a rename
 // that has stopped, and the subvolumes show whether it has reached its commit point:
 //
-// a file       The new name has a linkto file with its gfid, or the data has only the new name,
-//              or the data has taken the new name from the file to be replaced.
+// a file       It has the new name on its own subvolume.
 // a directory  No copy with the record has the old name, or a copy with the new name has already
 //              lost the record. A rename that has replaced the copy of another directory on the
 //              hashed subvolume is first continued, because undoing it frees the name for a moment.
@@ -21,13 +20,14 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/settle_name_key.h"
+#include "protocol/fops/gone.h"
 #include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/durability.h"
-#include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
+#include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -51,6 +51,10 @@ struct RenameRecovery::Found {
   std::optional<Child> from_hashed, to_hashed;
   std::vector<Child> holders;  ///< The subvolumes that have the record.
   InodePtr inode;
+  std::optional<Child> home;  ///< The subvolume of a renamed file, with or without the record.
+  /// The subvolume on which the file to be replaced has the record or the flag of this rename.
+  std::optional<Child> victim_at;
+  bool is_victim_flagged = false;
 };
 
 RenameRecovery::RenameRecovery(Components& parts) : NameComponent(parts) {
@@ -64,14 +68,21 @@ Loc RenameRecovery::loc_of(const RenameRecord::Name& name) const {
   return Loc::of(inodes().intern(name.parent, S_IFDIR), name.name);
 }
 
-Result<Void> RenameRecovery::store(const Call& caller, RenameRecord& record, const InodePtr& inode,
-                                   const std::vector<Child>& holders, Dict flag) {
+Result<Void> RenameRecovery::store_on(const Call& caller, const RenameRecord& record,
+                                      const InodePtr& inode, Child child, Dict flag) {
   Call call = as_root(caller);
   Setxattr set{.loc = Loc::of(inode), .dict = std::move(flag)};
   set.dict.set_bytes(DictKey(xattrs_.rename), record.encode());
   set.xdata.set_text(keys::internal_fop, "yes");
+  TRY_VOID(at(child, call, set));
+  return Void{};
+}
+
+Result<Void> RenameRecovery::store(const Call& call, RenameRecord& record, const InodePtr& inode,
+                                   const std::vector<Child>& holders, Dict flag) {
   std::optional<Error> refusal;
-  for (const auto& answer : at_some<Setxattr>(holders, call, [&](Child) { return set; })) {
+  for (const Result<Void>& answer :
+       parallel(holders, [&](Child child) { return store_on(call, record, inode, child, flag); })) {
     if (answer) continue;
     if (is_transient(answer.error().code) || is_absent(answer.error().code))
       return std::unexpected(answer.error());
@@ -103,6 +114,23 @@ Result<Void> RenameRecovery::erase(const Call& caller, const RenameRecord& recor
   return Void{};
 }
 
+Result<Void> RenameRecovery::erase_on_victim(const Call& caller, RenameRecord record, Child child,
+                                             bool has_flag) {
+  record.has_flag = has_flag;
+  return erase(caller, record, inodes().intern(record.victim), {child});
+}
+
+Result<Void> RenameRecovery::redirect(const Call& caller, const RenameRecord& record, Child hashed,
+                                      Dict xdata) {
+  Call call = as_root(caller);
+  Rename op{.from = loc_of(record.from), .to = loc_of(record.to), .xdata = std::move(xdata)};
+  op.from.inode = inodes().intern(record.gfid);
+  op.to.inode = inodes().intern(record.victim);
+  op.xdata.set_text(keys::internal_fop, "yes");
+  TRY_VOID(at(hashed, call, op));
+  return Void{};
+}
+
 Result<RenameRecovery::Outcome> RenameRecovery::resolve(const Call& caller,
                                                         const RenameRecord& record) {
   Call call = as_root(caller);
@@ -124,6 +152,42 @@ bool RenameRecovery::carries(const Result<Lookup::Reply>& answer,
   return !record.is_stored || answer->xdata.get_bytes(xattrs_.rename) == record.encode();
 }
 
+/// Finds the objects that have the record. Leaves the members for the names empty.
+/// errors  that of a subvolume which may have the only record. Suspends; cost 1 round trip
+Result<RenameRecovery::Found> RenameRecovery::find_holders(Call& call, const RenameRecord& record) {
+  // By gfid too, because an object may have neither name any more.
+  std::vector asked = {Loc::of(inodes().intern(record.gfid)), loc_of(record.from),
+                       loc_of(record.to)};
+  if (!record.victim.is_null()) asked.push_back(Loc::of(inodes().intern(record.victim)));
+  // Where the bricks of a subvolume differ in a name, this lets self-heal decide first.
+  Dict wanted = with_own_keys({});
+  wanted.set_int(lookup_keys::for_certain, 1);
+  const std::vector<Answers<Lookup>> answers =
+      parallel(asked, [&](const Loc& loc) { return ask_all(call, loc, wanted); });
+  Found found;
+  for (const Child child : all_)
+    for (const Answers<Lookup>& some : answers) {
+      const Result<Lookup::Reply>& answer = some[child];
+      if (carries(answer, record) && std::ranges::count(found.holders, child) == 0) {
+        found.holders.push_back(child);
+        found.inode = inodes().intern(answer->stat);
+      }
+      if (!answer || answer->stat.is_dir() || is_linkto(answer)) continue;
+      if (answer->stat.gfid == record.gfid && (!found.home || carries(answer, record)))
+        found.home = child;
+      if (answer->stat.gfid != record.victim) continue;
+      const bool is_flagged = migration_state(*answer).replaced_by == record.gfid;
+      // Ashlar 0.3.0 gives this file only the flag.
+      if (const auto stored = rename_at(answer); stored ? stored->id != record.id : !is_flagged)
+        continue;
+      found.victim_at = child;
+      found.is_victim_flagged = is_flagged;
+    }
+  if (found.holders.empty() && !found.home)
+    for (const auto& copy : answers.front()) TRY_VOID(check_answered(copy));
+  return found;
+}
+
 Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
                                                                  const RenameRecord& record) {
   std::vector<Loc> names = {loc_of(record.from), loc_of(record.to)};
@@ -136,32 +200,19 @@ Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
     locked = name_locks_.lock_names(call, names);
   }
   TRY(NamespaceLock lock, std::move(locked));
-  // By gfid too, because the object may have neither name any more.
-  const std::array asked = {loc_of(record.from), loc_of(record.to),
-                            Loc::of(inodes().intern(record.gfid))};
-  // Where the bricks of a subvolume differ in a name, this lets self-heal decide first.
-  Dict wanted = with_own_keys({});
-  wanted.set_int(lookup_keys::for_certain, 1);
-  const std::vector<Answers<Lookup>> answers =
-      parallel(asked, [&](const Loc& loc) { return ask_all(call, loc, wanted); });
-  Found found;
-  for (const Child child : all_) {
-    const auto has_record = [&](const auto& some) { return carries(some[child], record); };
-    const auto with_record = std::ranges::find_if(answers, has_record);
-    if (with_record == answers.end()) continue;
-    found.holders.push_back(child);
-    found.inode = inodes().intern((*with_record)[child]->stat);
+  TRY(Found found, find_holders(call, record));
+  LockSet commit(context_, lock.call);
+  if (found.home && (!found.holders.empty() || found.victim_at)) {
+    TRY_VOID(
+        commit.lock_inode(*found.home, inodes().intern(record.gfid), commit_domain, Flock::write));
+    TRY(found, find_holders(call, record));
   }
+  Call steps = commit.guard(lock.call);
   if (found.holders.empty()) {
-    // The rename has ended, unless the record is on a subvolume that has not answered.
-    const Answers<Lookup>& copies = answers.back();
-    const auto is_file = [&](const auto& copy) {
-      return copy && !copy->stat.is_dir() && !is_linkto(copy);
-    };
-    if (std::ranges::none_of(copies, is_file))
-      for (const auto& copy : copies) TRY_VOID(check_answered(copy));
+    TRY_VOID(release_victim(steps, record, found));
     return Outcome::unknown;
   }
+  const std::array asked = {loc_of(record.from), loc_of(record.to)};
   // A brick that is down may have taken a step. Self-heal must not complete that step after it was
   // found not to have happened.
   Dict settling = with_own_keys({});
@@ -174,9 +225,8 @@ Result<RenameRecovery::Outcome> RenameRecovery::lock_and_resolve(Call& call,
     hints_.forget(names[i]);
   }
   const auto resolving = context_.renames_being_resolved.insert(record.encode());
-  const Result<bool> is_committed = found.inode->is_dir()
-                                        ? resolve_directory(lock.call, record, found)
-                                        : resolve_file(lock.call, record, found);
+  const Result<bool> is_committed = found.inode->is_dir() ? resolve_directory(steps, record, found)
+                                                          : resolve_file(steps, record, found);
   context_.renames_being_resolved.erase(resolving);
   if (!is_committed) return std::unexpected(is_committed.error());
   log_.info("the interrupted rename of {} to {} is {}", describe(asked[0]), describe(asked[1]),
@@ -277,45 +327,23 @@ Result<Void> RenameRecovery::rename_back(const Call& caller, const RenameRecord&
 
 // --- Files --------------------------------------------------------------------------------------
 
-/// Whether the file to be replaced has lost its name to this rename. Off the hashed subvolume, that
-/// step leaves the file's linkto file behind, whereas an application's later unlink leaves nothing.
-/// errors  those of a subvolume that may still have the file
-Result<bool> RenameRecovery::has_replaced_victim(const RenameRecord& record,
-                                                 const Found& found) const {
-  if (record.victim.is_null()) return false;
-  bool has_linkto = false;
-  for (const Result<Lookup::Reply>& answer : found.to) {
-    if (!shows_object(answer, record.victim)) continue;
-    if (!is_linkto(answer)) return false;
-    has_linkto = true;
+/// Ashlar 0.3.0 links the new name before its commit point, and clients go on using the other file.
+bool RenameRecovery::is_uncommitted_link(const RenameRecord& record, const Found& found) const {
+  const Child source = found.holders.front();
+  if (record.subvolume == child_name(source) || !shows_object(found.from[source], record.gfid))
+    return false;
+  bool has_other_file = false;
+  for (const Child child : others_than(source)) {
+    if (shows_object(found.to[child], record.gfid)) return false;
+    has_other_file |= found.to[child] && !is_linkto(found.to[child]);
   }
-  for (const Child child : all_) TRY_VOID(check_answered(found.to[child]));
-  return has_linkto || child_name(found.holders.front()) == record.hashed;
+  return has_other_file;
 }
 
-/// The subvolume on which the rename has reached its commit point, if it has.
-/// errors  those of a subvolume that may be the one
-Result<std::optional<Child>> RenameRecovery::commit_point(const RenameRecord& record,
-                                                          const Found& found) const {
-  const Child source = found.holders.front();
-  TRY_VOID(check_answered(found.from[source]));
-  TRY_VOID(check_answered(found.to[source]));
-  if (!shows_object(found.to[source], record.gfid)) return std::nullopt;
-  for (const Child child : all_)
-    if (is_linkto(found.to[child]) && shows_object(found.to[child], record.gfid)) return child;
-  if (!shows_object(found.from[source], record.gfid)) return source;
-  // Heal gives a file both names after a rename that only some bricks have carried out. If that
-  // rename has replaced a file, it cannot be undone.
-  TRY(const bool has_replaced, has_replaced_victim(record, found));
-  if (has_replaced) {
-    reached("distribute: a rename that has left both names and replaced a file is completed");
-    return source;
-  }
-  // After a change of the layout, any subvolume may have been the hashed one.
-  const bool is_same_layout = found.to_hashed && child_name(*found.to_hashed) == record.hashed;
-  for (const Child child : all_)
-    if (!is_same_layout || child == found.to_hashed) TRY_VOID(check_answered(found.to[child]));
-  return std::nullopt;
+Result<Void> RenameRecovery::release_victim(Call& call, const RenameRecord& record,
+                                            const Found& found) {
+  if (!found.victim_at) return Void{};
+  return erase_on_victim(call, record, *found.victim_at, found.is_victim_flagged);
 }
 
 Result<Void> RenameRecovery::remove_name(Call& call, const RenameRecord::Name& name, Child child) {
@@ -326,42 +354,25 @@ Result<Void> RenameRecovery::remove_name(Call& call, const RenameRecord::Name& n
   return Void{};
 }
 
-/// Repairs the new name after the commit point. Returns true if no other file has it any more.
-Result<bool> RenameRecovery::remove_replaced(Call& call, const RenameRecord& record, Child hashed) {
-  const Loc loc = loc_of(record.to);
-  TRY(const Place place, linkto_.repair_locked(call, loc, hashed, {}));
-  TRY_VOID(linkto_.check_no_stray(loc, place));
-  if (place.stat.gfid != record.gfid) return true;
-  // The repair recognizes a replaced file only by its flag, which a migrating file cannot have.
-  bool is_alone = true;
-  for (const Child child : place.hidden) {
-    Lookup look{.loc = loc};
-    TRY(const Lookup::Reply hidden, at(child, call, look));
-    if (hidden.stat.gfid != record.victim) {
-      is_alone = false;
-      continue;
-    }
-    TRY_VOID(remove_name(call, record.to, child));
-    TRY_VOID(durability_.commit_names(call, loc.parent, child));
-  }
-  return is_alone;
-}
-
-/// The client of the rename may have removed the replaced file without syncing that. This sync
+/// Makes the hashed subvolume lead to the renamed file, if that takes one step, and leaves the rest
+/// to the repair. An earlier attempt may have removed the replaced file without a sync. This sync
 /// precedes the repair, which therefore finds the file if a power loss has brought it back.
-Result<Void> RenameRecovery::sync_removal(Call& call, const RenameRecord& record,
-                                          const Found& found) {
-  if (record.victim.is_null()) return Void{};
-  const Child source = found.holders.front();
-  const MigrationState flag = migration_state(*found.to[source]);
-  // Only the flag of the renamed file shows which subvolume had the replaced one.
-  const bool is_known = record.has_flag && flag.role == MigrationState::Role::replaced;
-  const InodePtr parent = loc_of(record.to).parent;
-  for (const Child child : others_than(source)) {
-    if ((is_known && child != flag.peer) || !check_answered(found.to[child])) continue;
-    Result<Void> synced = durability_.commit_names(call, parent, child);
-    if (!synced && !is_absent(synced.error().code)) return synced;
+Result<Void> RenameRecovery::replace_victim(Call& call, const RenameRecord& record,
+                                            const Found& found) {
+  const Child source = found.holders.front(), hashed = *found.to_hashed;
+  if (found.from_hashed && shows_object(found.to[hashed], record.victim) &&
+      (is_linkto(found.to[hashed]) || evaluator_.is_obsolete(found.to, hashed))) {
+    const Result<Iatt> made =
+        linkto_.make_linkto(call, loc_of(record.from), hashed, source, found.to[source]->stat);
+    if (!made && is_transient(made.error().code)) return std::unexpected(made.error());
+    if (made) TRY_VOID(redirect(call, record, hashed, {}));
   }
+  const auto sync = [&](Child child) -> Result<Void> {
+    if (check_answered(found.to[child]))
+      TRY_VOID(unless_gone(durability_.commit_names(call, loc_of(record.to).parent, child)));
+    return Void{};
+  };
+  for (const Result<Void>& synced : parallel(others_than(source), sync)) TRY_VOID(synced);
   return Void{};
 }
 
@@ -369,42 +380,42 @@ Result<Void> RenameRecovery::sync_removal(Call& call, const RenameRecord& record
 Result<bool> RenameRecovery::resolve_file(Call& call, const RenameRecord& record,
                                           const Found& found) {
   const Child source = found.holders.front();
-  TRY(const std::optional<Child> committed_on, commit_point(record, found));
-  if (committed_on) {
+  const Loc new_name = loc_of(record.to);
+  TRY_VOID(check_answered(found.from[source]));
+  TRY_VOID(check_answered(found.to[source]));
+  const bool has_new_name = shows_object(found.to[source], record.gfid);
+  const bool has_both_names = has_new_name && shows_object(found.from[source], record.gfid);
+  if (has_both_names && record.subvolume != child_name(source))
+    for (const auto& answer : found.to) TRY_VOID(check_answered(answer));
+  const bool is_committed = has_new_name && !is_uncommitted_link(record, found);
+  if (is_committed) {
     reached("distribute: an interrupted rename of a file is completed");
-    // The client may have died before it had synced the commit point.
-    TRY_VOID(durability_.sync_new_name(call, loc_of(record.to), record.gfid, *committed_on));
+    TRY_VOID(durability_.sync_new_name(call, new_name, record.gfid, source));
   }
-  if (shows_object(found.from[source], record.gfid) &&
-      shows_object(found.to[source], record.gfid)) {
+  // Heal also gives a file both names, after a rename that only some bricks have carried out.
+  if (has_both_names) {
     reached("distribute: an interrupted rename of a file loses one of its two names");
-    TRY_VOID(remove_name(call, committed_on ? record.from : record.to, source));
+    TRY_VOID(remove_name(call, is_committed ? record.from : record.to, source));
   }
-  RenameRecord ended = record;
-  if (committed_on && found.to_hashed) {
-    TRY_VOID(sync_removal(call, record, found));
-    TRY(const bool is_alone, remove_replaced(call, record, *found.to_hashed));
-    ended.has_flag = record.has_flag && is_alone;
+  if (found.to_hashed) {
+    if (is_committed && !record.victim.is_null()) TRY_VOID(replace_victim(call, record, found));
+    TRY(const Place place, linkto_.repair_locked(call, new_name, *found.to_hashed, {}));
+    if (is_committed) TRY_VOID(linkto_.check_no_stray(new_name, place));
+    if (is_committed && place.has_linkto)
+      TRY_VOID(durability_.commit_names(call, new_name.parent, place.hashed));
   }
   // This removes the linkto files of the old name that lead nowhere or are in the wrong place.
   if (found.from_hashed)
     TRY_VOID(linkto_.repair_locked(call, loc_of(record.from), *found.from_hashed, {}));
-  for (const Child child : all_) {
-    const Result<Lookup::Reply>& old = found.to[child];
-    if (!shows_object(old, record.victim) || phase_of(old->stat) != Phase::normal ||
-        migration_state(*old).replaced_by != record.gfid)
-      continue;
-    const Result<Void> unflagged =
-        steps_.drop_migration_xattrs(call, inodes().intern(old->stat), child);
-    if (!unflagged && !is_absent(unflagged.error().code)) return std::unexpected(unflagged.error());
-  }
+  TRY_VOID(release_victim(call, record, found));
+  RenameRecord ended = record;
   // A migrator that does not know the record may have put its own xattrs in place of the flag.
   for (const Answers<Lookup>* name : {&found.from, &found.to})
     if (shows_object((*name)[source], record.gfid) &&
         migration_state(*(*name)[source]).role != MigrationState::Role::replaced)
       ended.has_flag = false;
   TRY_VOID(erase(call, ended, found.inode, found.holders));
-  return committed_on.has_value();
+  return is_committed;
 }
 
 }  // namespace ashlar::distribute

@@ -7,6 +7,11 @@
 
 namespace ashlar::distribute {
 
+/// The domain of the commit lock, on a renamed file. It keeps a resolver from deciding while
+/// the commit is on its way. The file lock cannot do that, because its holders resolve renames too.
+/// It is taken last, and a rename needs it only if no namespace lock is on the file's subvolume.
+inline constexpr const char* commit_domain = "dht.file.rename";
+
 /// The other components reach `resolve` through Context::resolve_rename.
 class RenameRecovery : NameComponent {
  public:
@@ -22,8 +27,16 @@ class RenameRecovery : NameComponent {
   /// `flag`. If a brick refuses it, for example for lack of space, clears `record.is_stored`.
   /// errors  notconn, io, noent, stale: some copies may have the record
   /// Suspends; cost 1 round trip
-  Result<Void> store(const Call& caller, RenameRecord& record, const InodePtr& inode,
+  Result<Void> store(const Call& call, RenameRecord& record, const InodePtr& inode,
                      const std::vector<Child>& holders, Dict flag);
+  /// As `store` for one file, but a refusal is an error.
+  Result<Void> store_on(const Call& caller, const RenameRecord& record, const InodePtr& inode,
+                        Child child, Dict flag);
+  /// Removes the record and its flag from the file to be replaced. Suspends; cost 1 round trip
+  Result<Void> erase_on_victim(const Call& caller, RenameRecord record, Child child, bool has_flag);
+  /// Renames the linkto file of the old name on `hashed`, so that the new name is never missing
+  /// there. Suspends; cost 1 round trip
+  Result<Void> redirect(const Call& caller, const RenameRecord& record, Child hashed, Dict xdata);
   /// Removes the record, and its flag if it has one. Suspends; cost 1 round trip
   Result<Void> erase(const Call& caller, const RenameRecord& record, const InodePtr& inode,
                      const std::vector<Child>& holders);
@@ -51,10 +64,10 @@ class RenameRecovery : NameComponent {
   Result<bool> rename_remaining(Call& call, const RenameRecord& record, const Found& found,
                                 std::vector<Child>& moved);
   Result<bool> resolve_file(Call& call, const RenameRecord& record, const Found& found);
-  Result<bool> has_replaced_victim(const RenameRecord& record, const Found& found) const;
-  Result<std::optional<Child>> commit_point(const RenameRecord& record, const Found& found) const;
-  Result<Void> sync_removal(Call& call, const RenameRecord& record, const Found& found);
-  Result<bool> remove_replaced(Call& call, const RenameRecord& record, Child hashed);
+  Result<Found> find_holders(Call& call, const RenameRecord& record);
+  Result<Void> release_victim(Call& call, const RenameRecord& record, const Found& found);
+  bool is_uncommitted_link(const RenameRecord& record, const Found& found) const;
+  Result<Void> replace_victim(Call& call, const RenameRecord& record, const Found& found);
   Result<Void> remove_name(Call& call, const RenameRecord::Name& name, Child child);
 };
 

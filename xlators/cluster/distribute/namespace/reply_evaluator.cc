@@ -1,20 +1,17 @@
 // Interprets the replies of all subvolumes, including what migrations and renames leave behind.
 //
 // A rename can replace a file on another subvolume than that of the new file. Both files then have
-// the new name for a while, and keep it if the client dies. The hashed subvolume decides which one
-// the name leads to, but once that file is removed, the other would take over the name. So the
-// rename first gives the old file two xattrs: the move xattr names its successor ("r GFID"), and
-// the linkto xattr keeps a brick from removing the name without the namespace lock. If the old file
-// has other names, the rename removes the xattrs at its end. After an interrupted rename they can
-// stay until a rebalance; they only make the file's removal take more steps. Clients of earlier
-// releases, which do not know the record of a rename, rely on these xattrs alone.
+// the new name for a while, and keep it if the client dies. The renamed file's record says that
+// the other one is replaced. Among files of which none is replaced, the hashed subvolume decides.
 //
-// The new file gets the same xattrs, with a null gfid and the subvolume of the old file, until that
-// file is gone. So does any file that a repair finds to hide another. Its name is then removed only
-// under the lock, and only while that subvolume is up.
+// Both files are also flagged with two xattrs. The linkto xattr names the subvolume of the other
+// file, and keeps a brick from removing the name without the namespace lock. The move xattr is
+// "r GFID", with the gfid of the successor on the old file and a null gfid on the new one. Clients
+// of Ashlar 0.2.0 and earlier rely on the flag alone.
 #include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 
 #include <algorithm>
+#include <array>
 
 namespace ashlar::distribute {
 namespace {
@@ -28,18 +25,6 @@ bool is_unused_target(const ReplyEvaluator& evaluator, const Answers<Lookup>& an
 }
 
 }  // namespace
-
-std::optional<Child> ReplyEvaluator::successor_of(const Answers<Lookup>& answers,
-                                                  Child child) const {
-  if (!answers[child]) return std::nullopt;
-  const MigrationState old = migration_state(*answers[child]);
-  if (old.phase == Phase::linkto || old.role != MigrationState::Role::replaced) return std::nullopt;
-  for (const Child other : all_)
-    if (other != child && answers[other] && !is_linkto(answers[other]) &&
-        answers[other]->stat.gfid == old.replaced_by)
-      return other;
-  return std::nullopt;
-}
 
 std::optional<Child> ReplyEvaluator::unseen_successor(const Answers<Lookup>& answers,
                                                       Child child) const {
@@ -56,13 +41,35 @@ bool ReplyEvaluator::has_linkto_to(const Answers<Lookup>& answers, const Gfid& g
       answers, [&](const auto& answer) { return is_linkto(answer) && answer->stat.gfid == gfid; });
 }
 
-bool ReplyEvaluator::is_left_by_rename(const Answers<Lookup>& answers, const Place& place,
-                                       Child child) const {
-  if (!place.exists() || child == place.cached || !answers[child]) return false;
-  if (successor_of(answers, child) == place.cached) return true;
-  const bool is_agreed = place.cached == place.hashed || place.has_linkto;
-  return is_agreed && successor_of(answers, *place.cached) == child &&
-         answers[child]->stat.nlink > 1 && !has_linkto_to(answers, answers[child]->stat.gfid);
+/// The record of another file of this name that replaces the file on `child`.
+std::optional<RenameRecord> ReplyEvaluator::replacing_rename(const Answers<Lookup>& answers,
+                                                             Child child) const {
+  for (const Result<Lookup::Reply>& answer : answers)
+    if (std::optional<RenameRecord> record = rename_at(answer);
+        record && record->gfid == answer->stat.gfid && record->victim == answers[child]->stat.gfid)
+      return record;
+  return std::nullopt;
+}
+
+/// A rename of an earlier release can lack its record. It commits by giving the name a linkto file.
+/// errors  that of a subvolume which may have that linkto file
+Result<bool> ReplyEvaluator::is_replaced(const Answers<Lookup>& answers, Child child) const {
+  if (replacing_rename(answers, child)) return true;
+  const Gfid successor = migration_state(*answers[child]).replaced_by;
+  if (std::ranges::none_of(answers, [&](const auto& answer) {
+        return answer && !is_linkto(answer) && answer->stat.gfid == successor;
+      }))
+    return false;
+  if (has_linkto_to(answers, successor)) return true;
+  for (const Result<Lookup::Reply>& answer : answers)
+    if (!answer && !is_absent(answer.error().code)) return raise(answer.error().code);
+  return false;
+}
+
+bool ReplyEvaluator::is_obsolete(const Answers<Lookup>& answers, Child child) const {
+  const std::optional<RenameRecord> record = replacing_rename(answers, child);
+  return record &&
+         (answers[child]->stat.nlink > 1 || record->is_unchanged_victim(answers[child]->stat));
 }
 
 bool ReplyEvaluator::depends_on(const RenameRecord& record, const Loc& loc,
@@ -72,8 +79,13 @@ bool ReplyEvaluator::depends_on(const RenameRecord& record, const Loc& loc,
   const auto is_copy = [&](const auto& answer) {
     return answer && answer->stat.is_dir() && answer->stat.gfid == record.gfid;
   };
-  // A file keeps its old name beyond the commit point, which is on the new name's hashed subvolume.
-  if (std::ranges::none_of(answers, is_copy)) return !is_new_name || !hashed || !answers[*hashed];
+  if (std::ranges::none_of(answers, is_copy)) {
+    // A rename of a file succeeds once the hashed subvolume of the new name leads to the file.
+    const auto is_renamed = [&](const auto& answer) {
+      return answer && answer->stat.gfid == record.gfid;
+    };
+    return !is_new_name || !hashed || !is_renamed(answers[*hashed]);
+  }
   // A directory loses its old name at the commit point, and its record only after it. If it
   // replaces another directory, the resolution may still take it to that point.
   return (is_new_name || !record.victim.is_null()) &&
@@ -110,48 +122,29 @@ bool ReplyEvaluator::is_of_earlier_file(const Result<Lookup::Reply>& answer,
   return !place.is_dir() && is_linkto(answer) && answer->stat.gfid != place.stat.gfid;
 }
 
-/// Whether the file on `child` holds the name by being on its hashed subvolume. It does not if a
-/// rename may have replaced it while the name hashed to another subvolume.
-bool ReplyEvaluator::is_held_by_hashed(const Answers<Lookup>& answers, Child child,
-                                       std::optional<Child> hashed) const {
-  if (child != hashed) return false;
-  const std::optional<Child> successor = successor_of(answers, child);
-  if (!successor) return true;
-  const std::optional<RenameRecord> record = rename_at(answers[*successor]);
-  return record && record->hashed == child_name(child);
-}
-
-/// Whether the rename of the file on `successor` is known to have replaced the one on `victim`.
-/// The linkto file on the former hashed subvolume shows that. A file whose data is on that
-/// subvolume needs none, and got the name only at the commit point.
-/// errors  that of a subvolume which may have the linkto file, if the rename has no record
-Result<bool> ReplyEvaluator::is_committed(const Answers<Lookup>& answers, Child victim,
-                                          Child successor) const {
-  const Iatt &renamed = answers[successor]->stat, &replaced = answers[victim]->stat;
-  if (has_linkto_to(answers, renamed.gfid)) return true;
-  if (const std::optional<RenameRecord> record = rename_at(answers[successor]))
-    return record->victim == replaced.gfid &&
-           (record->hashed == child_name(successor) || renamed.nlink == 1);
-  if (has_linkto_to(answers, replaced.gfid)) return false;
-  for (const Result<Lookup::Reply>& answer : answers)
-    if (!answer && !is_absent(answer.error().code)) return raise(answer.error().code);
-  return false;
-}
-
-/// Chooses among several files with one name if the hashed subvolume cannot decide, because the
-/// layout has changed.
-Result<Child> ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
-                                          const std::vector<Child>& files) const {
-  for (const Child child : files)
-    if (const auto successor = successor_of(answers, child)) {
-      TRY(const bool is_replaced, is_committed(answers, child, *successor));
-      return is_replaced ? *successor : child;
-    }
-  // A create that failed leaves an empty file, so that is the last choice.
-  return std::ranges::max(files, {}, [&](Child child) {
+/// Sets `place.cached` and `place.has_linkto`. `files` are the subvolumes with data.
+Result<Void> ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
+                                         const std::vector<Child>& files,
+                                         std::optional<Child> hashed, Place& place) const {
+  const auto is_linked = [&](Child child) {
+    return hashed && is_linkto(answers[*hashed]) &&
+           migration_state(*answers[*hashed]).linkto_target() == child &&
+           answers[*hashed]->stat.gfid == answers[child]->stat.gfid;
+  };
+  std::optional<std::array<bool, 5>> best;
+  for (const Child child : files) {
     const Iatt& file = answers[child]->stat;
-    return std::pair(has_linkto_to(answers, file.gfid), file.size > 0);
-  });
+    TRY(const bool has_lost, files.size() > 1 ? is_replaced(answers, child) : false);
+    // After a layout change, the hashed subvolume may have nothing. A failed create leaves an
+    // empty file, and an interrupted rename of an older client leaves a further link.
+    const std::array rank = {!has_lost, child == hashed || is_linked(child),
+                             has_linkto_to(answers, file.gfid), file.size > 0, file.nlink == 1};
+    if (best && rank <= *best) continue;
+    best = rank;
+    place.cached = child;
+    place.has_linkto = is_linked(child);
+  }
+  return Void{};
 }
 
 /// Whether the name of a file lacks its linkto file or has a leftover. The hashed subvolume has
@@ -161,9 +154,10 @@ bool ReplyEvaluator::needs_repair(const Answers<Lookup>& answers, const Place& p
   if (place.is_dir()) return false;
   if (place.cached != place.hashed && !place.has_linkto) return true;
   for (const Child child : files)
-    if (place.is_stray(child, answers[child]->stat) || is_left_by_rename(answers, place, child) ||
+    if (place.is_stray(child, answers[child]->stat) ||
         is_unused_target(*this, answers, place, child) ||
-        (child == place.cached && successor_of(answers, child)))
+        (!place.hidden.empty() &&
+         (rename_at(answers[child]) || !migration_state(*answers[child]).replaced_by.is_null())))
       return true;
   return std::ranges::any_of(answers,
                              [&](const auto& answer) { return is_of_earlier_file(answer, place); });
@@ -206,20 +200,10 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     place.is_partial = failure.has_value();
     return place;
   }
-  const std::vector<Child>& found = files.empty() ? directories : files;
-  place.cached = found.front();
-  if (hashed && std::ranges::find(found, *hashed) != found.end()) place.cached = *hashed;
-  const std::optional<Child> linked = hashed && is_linkto(answers[*hashed])
-                                          ? migration_state(*answers[*hashed]).linkto_target()
-                                          : std::nullopt;
-  if (linked && std::ranges::find(files, *linked) != files.end() &&
-      answers[*linked]->stat.gfid == answers[*hashed]->stat.gfid) {
-    place.cached = *linked;
-    place.has_linkto = true;
-  }
-  if (files.size() > 1 && !place.has_linkto && !is_held_by_hashed(answers, *place.cached, hashed)) {
-    TRY(place.cached, choose_file(answers, files));
-  }
+  if (files.empty())
+    place.cached =
+        std::ranges::count(directories, place.hashed) > 0 ? place.hashed : directories.front();
+  TRY_VOID(choose_file(answers, files, hashed, place));
   for (const Child child : files)
     if (answers[child]->stat.gfid != answers[*place.cached]->stat.gfid)
       place.hidden.push_back(child);

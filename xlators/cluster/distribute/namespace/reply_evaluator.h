@@ -30,25 +30,21 @@ class ReplyEvaluator : Component {
   ///         was found but the name may exist
   Result<Place> evaluate(const Loc& loc, std::optional<Child> hashed,
                          const Answers<Lookup>& answers) const;
-  /// The subvolume with the file that replaces, or was to replace, the one on `child`.
-  std::optional<Child> successor_of(const Answers<Lookup>& answers, Child child) const;
   /// The subvolume that should have the successor of the file on `child`, if it did not answer.
   std::optional<Child> unseen_successor(const Answers<Lookup>& answers, Child child) const;
-  /// Whether `child` has the leftover of an interrupted rename to a name that leads to `place`.
-  /// That is the replaced file or, if the hashed subvolume confirms the old file, the one that was
-  /// to replace it. The latter counts only while it has another name. Otherwise a client may have
-  /// removed its old name, but the rename may as well have committed under an earlier layout.
-  bool is_left_by_rename(const Answers<Lookup>& answers, const Place& place, Child child) const;
+  /// Whether a rename has replaced the file on `child`, and removing its name loses nothing that
+  /// was written since.
+  bool is_obsolete(const Answers<Lookup>& answers, Child child) const;
   /// Whether the answers do not show what the name leads to until this rename is resolved.
   bool depends_on(const RenameRecord& record, const Loc& loc, std::optional<Child> hashed,
                   const Answers<Lookup>& answers) const;
 
  private:
   bool is_of_earlier_file(const Result<Lookup::Reply>& answer, const Place& place) const;
-  bool is_held_by_hashed(const Answers<Lookup>& answers, Child child,
-                         std::optional<Child> hashed) const;
-  Result<bool> is_committed(const Answers<Lookup>& answers, Child victim, Child successor) const;
-  Result<Child> choose_file(const Answers<Lookup>& answers, const std::vector<Child>& files) const;
+  std::optional<RenameRecord> replacing_rename(const Answers<Lookup>& answers, Child child) const;
+  Result<bool> is_replaced(const Answers<Lookup>& answers, Child child) const;
+  Result<Void> choose_file(const Answers<Lookup>& answers, const std::vector<Child>& files,
+                           std::optional<Child> hashed, Place& place) const;
   bool needs_repair(const Answers<Lookup>& answers, const Place& place,
                     const std::vector<Child>& files) const;
   bool has_linkto_to(const Answers<Lookup>& answers, const Gfid& gfid) const;

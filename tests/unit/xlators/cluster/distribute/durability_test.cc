@@ -258,16 +258,17 @@ TEST_F(Durability, ARenameSyncsEachStepBeforeAnotherSubvolumeFollows) {
     const std::string temporary = name_on(0, "", "temporary"), name = name_on(1, "", "name");
     ASSERT_TRUE(user.make_file(name, "old"));
     ASSERT_TRUE(user.make_file(temporary, "new"));
-    script.fails = [](const Request& one) { return one.brick == 0 && is_sync(one); };
+    script.fails = [](const Request& one) { return one.brick == 1 && is_sync(one); };
     EXPECT_FALSE(user.rename(temporary, name));
     script.fails = {};
     this_fiber::sleep_for(std::chrono::seconds(1));
     EXPECT_EQ(user.content(name).value_or(""), "old");
     script.log.clear();
     ASSERT_TRUE(user.rename(temporary, name));
-    const std::size_t replaced = script.find(1, "rename");
-    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "link")), replaced);
-    EXPECT_LT(script.find(1, "fsyncdir", replaced), script.find(0, "unlink"));
+    const std::size_t committed = script.find(0, "rename"), replaced = script.find(1, "rename");
+    EXPECT_LT(script.find(1, "fsyncdir", script.find(1, "setxattr")), committed);
+    EXPECT_LT(script.find(0, "fsyncdir", committed), replaced);
+    EXPECT_LT(script.find(1, "fsyncdir", replaced), script.find(0, "removexattr"));
   });
 }
 

@@ -216,7 +216,7 @@ TEST_F(DistributeFailure, ARenameThatFailsLeavesNoLinktoFile) {
   });
 }
 
-TEST_F(DistributeFailure, ANewFileKeepsItsNameAgainstTheLinkThatAFailedRenameLeft) {
+TEST_F(DistributeFailure, NoNewFileTakesTheNameOfARenameInDoubt) {
   constexpr int moments = 40;
   with(2, [&] {
     PathClient user = client();
@@ -234,15 +234,14 @@ TEST_F(DistributeFailure, ANewFileKeepsItsNameAgainstTheLinkThatAFailedRenameLef
       });
       const bool is_done = user.rename(from, to).has_value();
       nursery.join();
-      const bool is_left = !is_done && is_on(0, to) && !is_on(1, to);
-      EXPECT_TRUE(!is_left || user.make_file(to, "y")) << moment;
+      const bool is_left = !is_done && is_on(0, to);
+      EXPECT_FALSE(is_left && user.make_file(to, "y")) << moment;
       network->refuse("host0", false);
       this_fiber::sleep_for(20s);
       if (!is_left) continue;
       ++left;
-      EXPECT_FALSE(is_on(0, to)) << moment;
-      EXPECT_EQ(user.content(to), "y") << moment;
-      EXPECT_EQ(user.content(from), "x") << moment;
+      EXPECT_EQ(user.content(to), "x") << moment;
+      EXPECT_FALSE(user.stat(from)) << moment;
     }
     EXPECT_GT(left, 0);
   });

@@ -1,4 +1,5 @@
 // A client dies at each step of a rename. Other clients must find the rename done or not done.
+#include <fmt/format.h>
 #include <sys/xattr.h>
 
 #include <algorithm>
@@ -89,13 +90,27 @@ class InterruptedRename : public GatedVolumeTest {
       EXPECT_TRUE(send_to_brick(brick, set));
     }
   }
-  /// Leaves the file as a client leaves it that has no room for the record, or as one of 0.2.0,
-  /// which does not flag the renamed file either.
-  void drop_record(std::size_t brick, const std::string& name, bool is_old_client) const {
-    ASSERT_EQ(::lremovexattr(on_brick(brick, name).c_str(), record), 0);
-    if (!is_old_client) return;
-    for (const char* flag : {"trusted.glusterfs.dht.move", "trusted.glusterfs.dht.linkto"})
-      ASSERT_EQ(::lremovexattr(on_brick(brick, name).c_str(), flag), 0);
+  /// Takes the first steps of an earlier release's rename of a file on brick 0 over one on brick 1,
+  /// to a name that hashes to brick 2. Only Ashlar 0.3.0 stores a record.
+  void rename_by_link(const std::string& from, const std::string& to, bool commits,
+                      bool has_record) {
+    PathClient old = gated_client();
+    const Iatt file = old.stat(from).value(), victim = old.stat(to).value();
+    const Loc old_name = Loc::of(old.root(), from), name = Loc::of(old.root(), to);
+    const std::string root = Gfid::root().text();
+    Setxattr store{.loc = Loc::of(old.inode(file))}, flag{.loc = Loc::of(old.inode(victim))};
+    store.dict.set_bytes(DictKey(record),
+                         fmt::format("{}/{}/{}/{}/{}/{}/{}/-/vol-client-2", lane->new_gfid().text(),
+                                     file.gfid.text(), victim.gfid.text(), root, from, root, to));
+    flag.dict.set_text(DictKey("trusted.glusterfs.dht.linkto"), "vol-client-0");
+    flag.dict.set_text(DictKey("trusted.glusterfs.dht.move"), "r " + file.gfid.text());
+    Mknod linkto{.loc = old_name, .mode = S_IFREG | S_ISVTX};
+    linkto.xdata.set_gfid(keys::gfid_req, file.gfid);
+    linkto.xdata.set_text(DictKey("trusted.glusterfs.dht.linkto"), "vol-client-0");
+    EXPECT_TRUE(!has_record || send_to_brick(0, store));
+    EXPECT_TRUE(send_to_brick(1, flag) && send_to_brick(2, linkto));
+    EXPECT_TRUE(send_to_brick(0, Link{.from = store.loc, .to = name}));
+    EXPECT_TRUE(!commits || send_to_brick(2, Rename{.from = old_name, .to = name}));
   }
   /// How many requests of `work` follow the reply to another one, plus one.
   int round_trips(const std::function<void()>& work) {
@@ -271,8 +286,8 @@ TEST_F(InterruptedRename, AMkdirOfTheNewNameTakesNothingFromTheRenamedObject) {
       ASSERT_TRUE(is_directory ? user.mkdir(from).has_value()
                                : user.make_file(from, "x").has_value());
       const std::string object = xattr_on(0, from, "trusted.gfid");
-      ASSERT_TRUE(rename_and_die(from, to, [](std::size_t brick, std::string_view fop) {
-        return brick == 1 && fop == "rename";
+      ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t brick, std::string_view fop) {
+        return brick == (is_directory ? 1 : 0) && fop == "rename";
       }));
       ASSERT_TRUE(user.mkdir(to));
       expect_only(to, xattr_on(1, to, "trusted.gfid"));
@@ -289,7 +304,7 @@ TEST_F(InterruptedRename, TheOldNameCannotBeUsedAgainAfterTheCommitPoint) {
     for (const bool unlinks : {false, true}) {
       const std::string from = file_on(user, 0, 0, "x"), to = new_name(1);
       ASSERT_TRUE(rename_and_die(
-          from, to, [](std::size_t, std::string_view fop) { return fop == "unlink"; }));
+          from, to, [](std::size_t, std::string_view fop) { return fop == "removexattr"; }));
       EXPECT_FALSE(unlinks ? user.unlink(from).has_value()
                            : user.rename(from, new_name(0)).has_value());
       EXPECT_EQ(user.stat(to).value_or(Iatt{}).nlink, 1U);
@@ -298,12 +313,12 @@ TEST_F(InterruptedRename, TheOldNameCannotBeUsedAgainAfterTheCommitPoint) {
 }
 
 TEST_F(InterruptedRename, ItDoesNotSucceedBecauseAnotherClientHasMadeTheSameRename) {
-  for (const std::string_view step : {"link", "rename"})
+  for (const std::string_view step : {"mknod", "rename"})
     with(2, [&] {
       PathClient other = client(), user = gated_client();
       const std::string from = file_on(other, 0, 0, "x"), to = new_name(1);
       bool has_raced = false;
-      gate(step == "link" ? 0 : 1).before = [&](std::string_view fop) {
+      gate(step == "mknod" ? 1 : 0).before = [&](std::string_view fop) {
         if (fop != step || std::exchange(has_raced, true)) return Errno::ok;
         for (const char* link : {"host0@gated", "host1@gated"}) network->cut(link);
         EXPECT_TRUE(other.rename(from, to));
@@ -321,17 +336,17 @@ TEST_F(InterruptedRename, TheVolumeCheckResolvesItUnlessItOnlyReports) {
     PathClient user = client();
     Xlator& top = *graph_of_last_client().find(dht);
     const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, 1, "old");
-    ASSERT_TRUE(rename_and_die(from, to,
-                               [](std::size_t, std::string_view fop) { return fop == "rename"; }));
+    ASSERT_TRUE(rename_and_die(
+        from, to, [](std::size_t brick, auto fop) { return brick == 1 && fop == "rename"; }));
     for (const fsck::Mode mode : {fsck::Mode::report, fsck::Mode::repair}) {
       const fsck::Examination request{{.parent = Gfid::root(), .name = to, .path = "/" + to}, mode};
       const auto verdict = fsck::ask<fsck::Verdict>(top, {}, fsck::examine_name_ipc, request);
       EXPECT_TRUE(verdict && verdict->has_value());
-      EXPECT_EQ(is_on(0, to), mode == fsck::Mode::report);
+      EXPECT_EQ(is_data_on(1, to), mode == fsck::Mode::report);
     }
-    expect_only(from, xattr_on(0, from, "trusted.gfid"));
+    expect_only(from, "");
     EXPECT_FALSE(is_on_any_brick("lost+found"));
-    EXPECT_EQ(user.content(to), "old");
+    EXPECT_EQ(user.content(to), "new");
   });
 }
 
@@ -342,12 +357,13 @@ TEST_F(InterruptedRename, NoBrickOfADispersedSubvolumeKeepsAStepOfAnUndoneRename
     group_type = "cluster/disperse";
     group_options = {{"redundancy", "1"}};
     PathClient user = client();
-    for (const std::string_view step : {"link", "rename"}) {
+    for (const int step : {1, 2}) {
       const std::string from = file_on(user, 0, 0, "x"), to = new_name(3);
       this_fiber::sleep_for(3s);
       int sent = 0;
-      ASSERT_TRUE(rename_and_die(
-          from, to, [&](std::size_t, std::string_view fop) { return fop == step && ++sent > 1; }));
+      ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t, std::string_view fop) {
+        return fop == "rename" && ++sent > step;
+      }));
       ASSERT_TRUE(is_on_any_brick(to));
       const bool is_done = !user.stat(from);
       EXPECT_EQ(user.content(is_done ? to : from), "x") << step;
@@ -366,7 +382,7 @@ TEST_F(InterruptedRename, HealDoesNotCompleteAStepThatOnlyAnAbsentBrickHasTaken)
                                           {{3, 0, 3, no_file}, "rename"},
                                           {{0, 0, 3, 0}, "rename"},
                                           {{0, 0, 0, 3}, "rename"},
-                                          {{0, 0, 3, no_file}, "link"},
+                                          {{0, 0, 3, no_file}, "rename"},
                                           {{0, 0, 3, no_file}, "rename", true}}};
   replicas = 3;
   for (const bool is_dispersed : {false, true})
@@ -422,7 +438,7 @@ TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
     PathClient user = client();
     for (const bool is_directory : {false, true}) {
       const std::string from = new_name(0), to = new_name(1);
-      const std::size_t decider = is_directory ? 0 : 1;
+      constexpr std::size_t decider = 0;
       ASSERT_TRUE(is_directory ? user.mkdir(from).has_value()
                                : user.make_file(from, "x").has_value());
       ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t brick, std::string_view fop) {
@@ -445,7 +461,7 @@ TEST_F(InterruptedRename, ALookupFailsWhileTheBrickOfTheCommitPointIsDown) {
 TEST_F(InterruptedRename, ALookupShowsWhatAFailedResolutionHasChanged) {
   with(2, [&] {
     PathClient other = client();
-    const std::string from = file_on(other, 0, 0, "x"), to = new_name(1);
+    const std::string from = file_on(other, 1, 0, "x"), to = new_name(1);
     ASSERT_TRUE(rename_and_die(from, to,
                                [](std::size_t, std::string_view fop) { return fop == "unlink"; }));
     PathClient user = gated_client();
@@ -555,8 +571,7 @@ TEST_F(InterruptedRename, AFileDoesNotCountAsReplacedBecauseItHasLostItsLinktoFi
   with(3, [&] {
     PathClient user = client();
     const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 2, 1, "old");
-    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "rename"; }));
-    drop_record(0, to, false);
+    rename_by_link(from, to, false, false);
     swap_ranges(2, 1);
     ASSERT_TRUE(std::filesystem::remove(on_brick(2, to)));
     EXPECT_EQ(client().content(to).value_or("nothing"), "old");
@@ -564,39 +579,80 @@ TEST_F(InterruptedRename, AFileDoesNotCountAsReplacedBecauseItHasLostItsLinktoFi
   });
 }
 
-/// The bricks look the same as after a rename that did not commit, whose file was then removed.
+TEST_F(InterruptedRename, ARenameOfThePreviousReleaseKeepsItsOutcome) {
+  with(3, [&] {
+    PathClient user = client();
+    for (const bool commits : {false, true}) {
+      const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 2, 1, "old");
+      rename_by_link(from, to, commits, true);
+      EXPECT_EQ(user.content(from).value_or("nothing"), commits ? "nothing" : "new");
+      EXPECT_EQ(user.content(to).value_or("nothing"), commits ? "new" : "old");
+      expect_only(to, xattr_on(2, to, "trusted.gfid"));
+    }
+  });
+}
+
+/// A client that does not know the record still finds the replaced file.
+TEST_F(InterruptedRename, AReplacedFileThatWasWrittenSinceGoesToLostAndFound) {
+  with(3, [&] {
+    PathClient user = client();
+    for (const int hashed : {1, 2})
+      for (const bool is_written : {false, true}) {
+        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, hashed, 1, "old");
+        const Iatt victim = user.stat(to).value();
+        bool is_renamed = false;
+        ASSERT_TRUE(rename_and_die(from, to, [&](std::size_t, std::string_view fop) {
+          return std::exchange(is_renamed, fop == "rename");
+        }));
+        PathClient old = gated_client();
+        EXPECT_TRUE(!is_written ||
+                    send_to_brick(1, Truncate{.loc = Loc::of(old.inode(victim)), .offset = 2}));
+        EXPECT_EQ(user.content(to).value_or("nothing"), "new");
+        expect_only(to, xattr_on(0, to, "trusted.gfid"));
+        EXPECT_EQ(user.content("lost+found/" + victim.gfid.text()).value_or("nothing"),
+                  is_written ? "ol" : "nothing");
+      }
+  });
+}
+
 TEST_F(InterruptedRename, BothFilesAreKeptIfNothingShowsItsOutcome) {
-  for (const int next : {1, 2})
-    for (const bool changes_back : {false, true})
-      with(3, [&] {
-        SCOPED_TRACE(testing::Message() << "hashes to " << next << ", and back " << changes_back);
-        PathClient user = client();
-        const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 0, 1, "old");
-        const Gfid hidden = user.stat(changes_back ? to : from).value().gfid;
-        ASSERT_TRUE(
-            rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
-        drop_record(0, to, (next == 1) == changes_back);
-        swap_ranges(0, next);
-        EXPECT_TRUE(client().stat(to) && client().stat(to));
-        ASSERT_TRUE(is_data_on(0, to) && is_data_on(1, to));
-        if (changes_back) swap_ranges(0, next);
-        PathClient later = client();
-        const fsck::Examination request{{.parent = Gfid::root(), .name = to, .path = "/" + to},
-                                        fsck::Mode::repair};
-        EXPECT_TRUE(fsck::ask<fsck::Verdict>(*graph_of_last_client().find(dht), {},
-                                             fsck::examine_name_ipc, request));
-        EXPECT_EQ(later.content(to).value_or("nothing"), changes_back ? "new" : "old");
-        EXPECT_EQ(later.content("lost+found/" + hidden.text()).value_or("nothing"),
-                  changes_back ? "old" : "new");
-      });
+  with(2, [&] {
+    PathClient user = client();
+    const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 0, 1, "old");
+    const Gfid renamed = user.stat(from).value().gfid;
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
+    for (const std::size_t brick : {0, 1})
+      ASSERT_EQ(::lremovexattr(on_brick(brick, to).c_str(), record), 0);
+    swap_ranges(0, 1);
+    PathClient later = client();
+    EXPECT_EQ(later.content(to).value_or("nothing"), "old");
+    EXPECT_EQ(later.content("lost+found/" + renamed.text()).value_or("nothing"), "new");
+  });
+}
+
+TEST_F(InterruptedRename, AFileOnAnotherSubvolumeIsNotReplacedWithoutTheRecord) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    for (const std::size_t full : {0, 1}) {
+      const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, 1, "old");
+      gate(full).before = [](std::string_view fop) {
+        return fop == "setxattr" ? Errno::nospc : Errno::ok;
+      };
+      const auto renamed = user.rename(from, to);
+      gate(full).before = {};
+      EXPECT_TRUE(!renamed && renamed.error() == Errno::nospc);
+      EXPECT_EQ(records_under(from) + records_under(to), 0U);
+      EXPECT_EQ(user.content(from), "new");
+      EXPECT_EQ(user.content(to), "old");
+    }
+  });
 }
 
 TEST_F(InterruptedRename, WithoutARecordALookupFailsWhileABrickThatMayShowTheOutcomeIsDown) {
   with(3, [&] {
     PathClient other = client();
     const std::string from = file_on(other, 0, 0, "new"), to = file_on(other, 2, 1, "old");
-    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
-    drop_record(0, to, true);
+    rename_by_link(from, to, true, false);
     swap_ranges(2, 1);
     PathClient user = client();
     bricks[2]->stop();
@@ -616,7 +672,9 @@ TEST_F(InterruptedRename, TheLinktoFileStaysWhileTheReplacedFileCannotBeRemoved)
     ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "unlink"; }));
     swap_ranges(2, 1);
     PathClient user = gated_client();
-    gate(1).before = [](std::string_view fop) { return fop == "unlink" ? Errno::io : Errno::ok; };
+    gate(1).before = [](std::string_view fop) {
+      return fop == "unlink" || fop == "rename" ? Errno::io : Errno::ok;
+    };
     EXPECT_NE(user.content(to).value_or("nothing"), "old");
     EXPECT_TRUE(is_on(2, to));
     gate(1).before = {};
@@ -643,7 +701,7 @@ TEST_F(InterruptedRename, TheFlagAndTheRemovalOfAFileOnAnotherSubvolumeAreSynced
           if (fop == "fsyncdir") is_synced = true;
           return Errno::ok;
         };
-        gate(hashed).before = [&](std::string_view fop) {
+        gate(0).before = [&](std::string_view fop) {
           EXPECT_TRUE(is_synced || (fop != "rename" && fop != "removexattr")) << fop;
           return Errno::ok;
         };
@@ -651,30 +709,33 @@ TEST_F(InterruptedRename, TheFlagAndTheRemovalOfAFileOnAnotherSubvolumeAreSynced
         EXPECT_EQ(user.content(to), "new");
         EXPECT_FALSE(is_on(1, to));
         EXPECT_TRUE(is_synced);
-        gate(1).before = gate(hashed).before = {};
+        gate(1).before = gate(0).before = {};
       }
   });
 }
 
-/// The renaming client has lost its lock of the new name while its link is on the way.
-TEST_F(InterruptedRename, AnotherClientsRemovalOfTheFileToBeReplacedDoesNotCompleteIt) {
-  with(3, [&] {
-    PathClient user = client();
-    for (const int victim : {1, 2}) {
-      const std::string from = file_on(user, 0, 0, "new"), to = file_on(user, 1, victim, "old");
-      const Iatt file = user.stat(from).value();
-      EXPECT_TRUE(rename_and_die(from, to,
-                                 [](std::size_t, std::string_view fop) { return fop == "link"; }));
-      EXPECT_TRUE(user.unlink(to));
-      EXPECT_TRUE(user.make_file(to, "third"));
-      PathClient late = gated_client();
-      EXPECT_TRUE(send_to_brick(
-          0, Link{.from = Loc::of(late.inode(file)), .to = Loc::of(late.root(), to)}));
-      EXPECT_EQ(user.content(from).value_or("nothing"), "new");
-      EXPECT_EQ(user.content(to).value_or("nothing"), "third");
-      EXPECT_FALSE(is_on(0, to));
-    }
-  });
+/// The renaming client has lost the locks of both names while its commit is on the way.
+TEST_F(InterruptedRename, AResolverWaitsForALateCommit) {
+  for (const bool replaces : {false, true})
+    with(2, [&] {
+      PathClient other = client(), user = gated_client();
+      const std::string from = file_on(other, 1, 0, "new");
+      const std::string to = replaces ? file_on(other, 1, 1, "old") : new_name(1);
+      std::string seen;
+      Nursery reading;
+      gate(0).before = [&](std::string_view fop) {
+        if (fop != "rename") return Errno::ok;
+        network->cut("host1@gated");
+        reading.spawn([&] { seen = other.content(to).value_or("nothing"); });
+        this_fiber::sleep_for(10s);
+        return Errno::ok;
+      };
+      EXPECT_TRUE(user.rename(from, to));
+      reading.join();
+      EXPECT_EQ(seen, "new");
+      expect_only(from, "");
+      expect_only(to, xattr_on(0, to, "trusted.gfid"));
+    });
 }
 
 }  // namespace

@@ -174,7 +174,7 @@ TEST_F(LostLocks, ACreateSucceedsIfItHasLostOnlyItsLinktoFile) {
   });
 }
 
-TEST_F(LostLocks, AHiddenLinkStaysIfItIsTheLastNameOfItsFile) {
+TEST_F(LostLocks, AHiddenLinkIsKeptIfItIsTheLastNameOfItsFile) {
   with(2, [&] {
     PathClient other = client(), user = gated_client();
     const std::string name = name_on(0, "", "name"), file = name_on(1, "", "file");
@@ -184,8 +184,10 @@ TEST_F(LostLocks, AHiddenLinkStaysIfItIsTheLastNameOfItsFile) {
       EXPECT_TRUE(fop != "link" || other.unlink(file));
       return Errno::ok;
     };
+    const Gfid own = user.stat(file).value().gfid;
     EXPECT_EQ(outcome_of(user.link(file, name)), Errno::notconn);
-    EXPECT_TRUE(has_lost && is_data_on(1, name));
+    EXPECT_TRUE(has_lost);
+    EXPECT_EQ(other.content("lost+found/" + own.text()), "own");
   });
 }
 

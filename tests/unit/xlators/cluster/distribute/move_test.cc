@@ -234,7 +234,8 @@ TEST_F(FileMove, AnotherFileOfTheNameGoesIfItIsBlank) {
       Migrator mover(static_cast<Distribute&>(*graph.find(dht)).migrator_parts(), call,
                      {.even_to_fuller = true});
       EXPECT_TRUE(mover.migrate_from(other.loc, 0, made->stat));
-      EXPECT_EQ(is_on(0, name), has != Has::nothing);
+      EXPECT_EQ(is_on(0, name), has == Has::xattr);
+      EXPECT_EQ(is_on(0, "lost+found/" + made->stat.gfid.text()), has == Has::data);
       EXPECT_EQ(user.content(name), "x");
     });
 }
