@@ -59,6 +59,7 @@ struct Context {
 
   /// The volume's commit hash (docs/internals/distribution.md), as last read from the root.
   std::uint32_t commit_hash = 0;
+  std::uint64_t ended_changes = 0;  ///< Counts the replies to this client's changes.
   NameHints hints;
   LocalNames names_in_use;
   /// RenameRecovery::resolve, which every component can need and which needs most of them.
@@ -100,12 +101,15 @@ class Component {
         Call pinned = call;
         pinned.locks_since = std::min(call.locks_since, guard->since);
         Result<typename F::Reply> reply = subvolume.fop(pinned, op);
+        ++context_.ended_changes;
         if (!reply && reply.error() == Errno::notconn &&
             context_.connection_changes != guard->connection_changes)
           reply.error().xdata.set_int(lost_locks_key, 1);
         return reply;
       }
-    return subvolume.fop(call, op);
+    Result<typename F::Reply> reply = subvolume.fop(call, op);
+    if constexpr (InodeWrite<F> || EntryWrite<F> || std::same_as<F, Put>) ++context_.ended_changes;
+    return reply;
   }
   /// errors  notconn: the call is guarded, and one of its locks is lost. Does not suspend
   Result<Void> check_locks(const Call& call) const;

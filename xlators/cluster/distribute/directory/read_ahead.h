@@ -34,12 +34,25 @@ class ReadAhead {
   };
   using SlotPtr = std::shared_ptr<Slot>;
 
-  /// The reader is at the beginning. With `never`, the entries do not become too old.
-  void begin(Nanos now) {
+  /// Starts over at the subvolume `first`. With `never`, the entries do not become too old.
+  /// changes  Context::ended_changes
+  void begin(Nanos now, std::size_t first, std::uint64_t changes) {
     slots_.clear();
     began_at_ = now;
-    next_ = 1;
+    next_ = first;
+    is_discarded_ = false;
+    changes_ = changes;
   }
+  /// Whether the entries may lack a change of this client. The caches above distribute rely on a
+  /// reply to show every change that ended before its request.
+  bool is_behind(std::uint64_t changes) const {
+    return !slots_.empty() && began_at_ != never && changes != changes_;
+  }
+  void discard() {
+    slots_.clear();
+    is_discarded_ = true;
+  }
+  bool is_discarded() const { return is_discarded_; }
   /// The first subvolume that has not been asked since begin().
   std::size_t next() const { return next_; }
   SlotPtr expect_next() { return slots_[next_++] = std::make_shared<Slot>(); }
@@ -57,6 +70,8 @@ class ReadAhead {
   std::map<std::size_t, SlotPtr> slots_;
   Nanos began_at_{0};
   std::size_t next_ = 1;
+  std::uint64_t changes_ = 0;
+  bool is_discarded_ = false;
 };
 
 }  // namespace ashlar::distribute

@@ -103,11 +103,13 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
     heal_.prepare_listing(call, inode);
-    ahead.begin(acquires(op) ? never : lane().now());
+    ahead.begin(acquires(op) ? never : lane().now(), 1, context_.ended_changes);
     read_ahead(call, op, ahead, 0);
     state.missed.reset();
     state.was_up = is_up_;
     state.listed_by = state_of(*inode).layout;
+  } else if (ahead.is_behind(context_.ended_changes)) {
+    ahead.discard();
   }
   const std::size_t budget = op.size == 0 ? 128 * 1024 : op.size;
   Readdirp::Reply reply;
@@ -133,7 +135,9 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
         add_attributes(*inode, std::exchange(state.copies, {}), reply.xdata);
         return reply;
       }
-      if (ahead.find(child, lane().now())) read_ahead(call, op, ahead, child);
+      const bool restarts = ahead.is_discarded();
+      if (restarts) ahead.begin(lane().now(), child, context_.ended_changes);
+      if (restarts || ahead.find(child, lane().now())) read_ahead(call, op, ahead, child);
     }
     // Enough for one answer, or what follows would have to wait for a round trip.
     if (!reply.entries.empty() && (!batch->at_end || used > budget / 2 || !ahead.has(child)))
@@ -233,6 +237,10 @@ void ReaddirFops::filter(const Call& call, const FdPtr& fd, Child child,
     const Result<bool> is_left = is_left_after_rename(call, directory, child, entry);
     if (!is_left) state.missed = is_left.error();
     if (!is_left.value_or(false)) {
+      // The resolution may have given the object its other name.
+      if (const std::optional<RenameRecord> record = rename_in(entry.dict))
+        for (const RenameRecord::Name* name : {&record->from, &record->to})
+          if (name->parent == directory->gfid()) state.shown.suspect(name->name);
       state.shown.suspect(entry.name);
       return true;
     }

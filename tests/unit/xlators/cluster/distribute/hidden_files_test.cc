@@ -202,6 +202,29 @@ TEST_F(HiddenFiles, ADirectoryKeepsOneMdsAfterAnUnrecordedRename) {
   });
 }
 
+TEST_F(HiddenFiles, AListingShowsAChangeThatItsClientMadeAfterItBegan) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string name = name_on(1, "", "name");
+    for (const char* other : {"a", "b", "c"})
+      ASSERT_TRUE(user.make_file(name_on(0, "", other), "x"));
+    ASSERT_TRUE(user.make_file(name, "old"));
+    const Loc file = Loc::of(user.inode(user.stat(name).value()));
+    Readdirp read{.fd = user.send(Opendir{.loc = Loc::of(user.root())}).value().fd, .size = 500};
+    std::vector<DirEntry> entries = user.send(read).value().entries;
+    this_fiber::sleep_for(100ms);  // the other subvolume's entries arrive
+    ASSERT_TRUE(user.send(Truncate{.loc = file, .offset = 7}));
+    std::uint64_t size = 0;
+    while (!entries.empty()) {
+      read.offset = entries.back().d_off;
+      entries = user.send(read).value().entries;
+      for (const DirEntry& entry : entries)
+        if (entry.name == name) size = entry.stat.size;
+    }
+    EXPECT_EQ(size, 7U);
+  });
+}
+
 /// Disperse lists files without their attributes.
 TEST_F(HiddenFiles, AListedFileWithoutALinktoFileIsFoundOnDispersedSubvolumes) {
   with(6, [&] {
