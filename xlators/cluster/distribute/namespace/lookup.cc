@@ -291,6 +291,8 @@ namespace {
 /// like a file while the source still does. Lookups by name already lead to the target, so the
 /// source lacks later changes. The same holds for a source that a power loss has brought back.
 bool takes_precedence(const Iatt& copy, const Iatt& other) {
+  // A copy that has only its handle is not the one to which the file's names lead.
+  if ((copy.nlink == 0) != (other.nlink == 0)) return copy.nlink > 0;
   return phase_of(copy) != Phase::migrating &&
          (phase_of(other) == Phase::migrating || copy.ctime >= other.ctime);
 }
