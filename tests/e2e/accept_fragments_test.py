@@ -5,6 +5,7 @@ import os
 
 from lib import fragments
 from lib.case import expect_errno
+from lib.disks import DiskVolume
 
 
 def accept(volume, path):
@@ -17,6 +18,7 @@ def assert_refused(result, reason):
 
 def test_accepted_fragments_are_readable_and_redundant(box):
     volume, mount = box.mounted_volume(form=("disperse", "3", "redundancy", "1"), bricks=3)
+    volume = DiskVolume(volume.node, volume.name, *volume.bricks)
     data = os.urandom(300_000)
     (mount / "image").write_bytes(data)
     mount.unmount()

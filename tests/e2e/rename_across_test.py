@@ -25,7 +25,7 @@ def names_on(mount, brick, count):
 @for_kinds("distribute", "2x3", "2xdisperse")
 def a_deletion_into_the_bin_and_a_rename_do_not_both_succeed(box, kind):
     node = box.node()
-    delays = [("debug.delay-gen", "locks"), ("delay-gen.enable", "link"), ("delay-gen.delay-percentage", "100"),
+    delays = [("debug.delay-gen", "locks"), ("delay-gen.enable", "fsyncdir"), ("delay-gen.delay-percentage", "100"),
               ("delay-gen.delay-duration", "2000000")]
     volume = create(node, kind, [*recycle.ON, ("performance.delegations", "off"), *delays])
     mount, other = (node.mount(node, volume.name) for _ in range(2))
@@ -36,7 +36,7 @@ def a_deletion_into_the_bin_and_a_rename_do_not_both_succeed(box, kind):
 
     with ThreadPoolExecutor(1) as threads:
         renamed = threads.submit(os.rename, mount / old, mount / new)
-        wait_for("the rename's linkto file", (volume.bricks[-1] / old).exists)
+        wait_for("the rename's linkto file", (volume.bricks[-1] / new).exists)
         try:
             (other / old).unlink()
         except FileNotFoundError:

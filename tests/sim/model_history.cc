@@ -115,7 +115,9 @@ class ModelHistory {
     cluster_.are_recalls_prompt = !has_lag;
     meanwhile();
     if (shape_.has_write_delegations) this_fiber::sleep_for(2s);  // for the logged changes
-    if (cluster_.fault_phases == 0 && !cluster_.may_be_behind) check_no_salvage(cluster_);
+    // A client leaves a brick that lags, and heal then removes what that brick has missed.
+    has_lagged_ |= cluster_.may_be_behind || has_lag;
+    if (cluster_.fault_phases == 0 && !has_lagged_) check_no_salvage(cluster_);
     cluster_.is_calm = cluster_.are_recalls_prompt = false;
   }
 
@@ -416,6 +418,7 @@ class ModelHistory {
   Lister lister_;
   IdleWriter idle_writer_;
   std::set<std::string> old_files_;
+  bool has_lagged_ = false;
 };
 
 }  // namespace
