@@ -320,6 +320,7 @@ Result<bool> ReaddirFops::is_listed_linkto(const Call& call, const InodePtr& dir
   if (!entry.stat.is_valid()) {
     const Result<Lookup::Reply> found = at(child, own, look);
     if (!found && is_transient(found.error().code)) return std::unexpected(found.error());
+    if (!found && is_absent(found.error().code)) return true;  // a repair has removed it since
     if (!may_be_last_copy(found)) return is_linkto(found);
   } else if (!listed.is_linkto() || entry.stat.size == 0) {
     return listed.is_linkto();
