@@ -2,8 +2,10 @@
 #include "tests/sim/idle_writer.h"
 
 #include <fmt/ranges.h>
+#include <sys/xattr.h>
 
 #include <algorithm>
+#include <array>
 
 #include "tests/sim/copies.h"
 
@@ -26,6 +28,14 @@ Result<Void> compare(Session& session, const OpenFile& open, const Object& wante
               fmt::format("{} reads {} blocks, {}, in place of {} blocks, {}",
                           session.process().name, found.blocks, fmt::join(found.content, ","),
                           wanted.blocks, fmt::join(wanted.content, ",")));
+}
+
+/// No repair uses the data of such a linkto file. A brick lets it take writes, because it may be
+/// the target of a migration, to which a disperse client of Ashlar 0.3.0 writes without a key.
+bool is_disposable(const std::string& path) {
+  std::array<char, 2> role{};
+  return ::lgetxattr(path.c_str(), "trusted.glusterfs.dht.move", role.data(), role.size()) > 0 &&
+         role[0] == 'x';
 }
 
 }  // namespace
@@ -107,7 +117,8 @@ Result<Void> IdleWriter::write_by_gfid(Process& idle, File& file) {
   TRY_VOID(session.send(Fsync{.fd = fd}));
   for (const std::size_t brick : cluster_.volume().bricks())
     if (const Copy copy = copies_on(cluster_.path(brick))[file.path];
-        !copy.linkto.empty() && !copy.data.empty())
+        !copy.linkto.empty() && !copy.data.empty() &&
+        !is_disposable(cluster_.path(brick) + "/" + file.path))
       return fail(Errno::proto, "sim", "the linkto file of " + file.path + " has taken data");
   return Void{};
 }
