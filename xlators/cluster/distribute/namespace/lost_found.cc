@@ -39,10 +39,11 @@ Result<std::string> LinktoRepair::move_to_lost_found(const Call& call, const Loc
   TRY_VOID(durability_.commit_names(root, to->parent, child));
   if (is_single()) return path;
   // The new name may need a linkto file.
-  TRY_VOID(run_beside_locks(root, [this, moved = *to](Call& own) -> Result<Void> {
+  const auto link = [this, moved = *to](Call& own) -> Result<Void> {
     TRY_VOID(repair(own, moved, {}));
     return Void{};
-  }));
+  };
+  TRY_VOID(run_beside_locks(root, link));
   return path;
 }
 
