@@ -61,8 +61,8 @@ def test_the_prober_has_a_disk_that_stalls_for_12_seconds(box):
 
 
 @timeout(180)
-def test_the_prober_keeps_its_volumes_when_the_other_node_has_given_up(box):
-    assert not check_slow_disk(box, True, 24)
+def test_the_other_node_waits_for_a_prober_beyond_the_timeout_of_a_handshake(box):
+    assert check_slow_disk(box, True, 24)
 
 
 @timeout(180)
