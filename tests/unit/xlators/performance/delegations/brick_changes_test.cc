@@ -115,7 +115,8 @@ TEST_F(BrickChangeTest, TheCtimeOfADirectoryIsRightAfterTheClockHasGoneBack) {
 }
 
 /// The brick restarts with a newer volfile, so the client's graph is outdated when it reconnects.
-TEST_F(BrickChangeTest, AnOutdatedGraphRepeatsALoggedCreationWhoseConnectionBroke) {
+/// No next graph arrives that could find out whether the creation has taken effect.
+TEST_F(BrickChangeTest, AnOutdatedGraphReportsALoggedCreationWhoseConnectionBroke) {
   std::string generation = "1-a";
   adapt_brick = [&](GraphSpec& spec) { spec.back().options["ashlar.generation"] = generation; };
   adapt_client = [](GraphSpec& spec) {
@@ -141,7 +142,7 @@ TEST_F(BrickChangeTest, AnOutdatedGraphRepeatsALoggedCreationWhoseConnectionBrok
     generation = "2-b";
     start_brick(0);
     this_fiber::sleep_for(70s);
-    EXPECT_EQ(counter(app, "failed-changes"), 0U);
+    EXPECT_EQ(counter(app, "failed-changes"), 1U);
     std::error_code missing;
     EXPECT_EQ(std::filesystem::file_size(path, missing), 4U);
     EXPECT_EQ(app.error_of("absent"), Errno::notconn);
