@@ -8,11 +8,9 @@
 
 namespace ashlar::cluster {
 
-/// In the reply to a lookup of all gfid2path xattrs: the highest link count on any child.
-inline constexpr KeyName most_links_key{"ashlar.most-links"};
-
 /// If the lookup asks for all gfid2path xattrs, adds those of every child in `same` to `xdata`. A
-/// child that missed a link or rename lacks the xattr for that name.
+/// child that missed a link or rename lacks the xattr for that name. The highest link count on any
+/// child is added as keys::response_link_count.
 inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, ChildSet same,
                             Dict& xdata) {
   if (!op.xdata.contains(lookup_keys::all_gfid2path)) return;
@@ -22,7 +20,7 @@ inline void merge_gfid2path(const Lookup& op, const Answers<Lookup>& answers, Ch
     for (const auto& [key, value] : (*answers[child])->xdata)
       if (key.text().starts_with(lookup_keys::gfid2path_prefix)) xdata.set(key, value);
   }
-  xdata.set_uint(most_links_key, most_links);
+  xdata.set_uint(ashlar::keys::response_link_count, most_links);
 }
 
 }  // namespace ashlar::cluster

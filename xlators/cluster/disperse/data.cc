@@ -106,7 +106,7 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
       members.size() <= group_.needed() && members != group_.up()) {
     std::vector<const Fd*>& writers = good_bricks_.state(*inode).writers_without_spare;
     if (fd->is_anonymous())
-      done.xdata.set_int(cluster::sync_at_close_key, 1);
+      cluster::request_sync_at_close(done.xdata);
     else if (std::ranges::count(writers, fd.get()) == 0)
       writers.push_back(fd.get());
   }

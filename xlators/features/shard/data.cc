@@ -162,7 +162,7 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
           call, file.gfid(), part.block, write,
           [&] { return admit_shard(caller, file, part.block, held); }, &shard));
   changed.add(shard, part.block);
-  if (reply->xdata.contains(cluster::sync_at_close_key) && !op.fd->is_anonymous())
+  if (cluster::needs_sync_at_close(reply->xdata) && !op.fd->is_anonymous())
     op.fd->slots().get_or_make<OpenFile>(index()).syncs_at_close = true;
   return *std::move(reply);
 }

@@ -59,7 +59,7 @@ class Shard final : public EveryFopXlator<Shard> {
     /// The value of FileState::losses at the open or the last report.
     std::uint64_t losses_seen = 0;
     bool has_locks = false;                   ///< POSIX locks, which are on block 0.
-    bool syncs_at_close = false;              ///< See cluster::sync_at_close_key.
+    bool syncs_at_close = false;              ///< See cluster::request_sync_at_close.
     std::optional<std::int64_t> sync_series;  ///< See sync_base.
   };
 

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "protocol/lookup_keys.h"
-#include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
@@ -111,7 +110,7 @@ Result<Void> Migrator::check_target(Job& job, std::size_t names_expected) {
   TRY(const auto there, unless_gone(at(job.target, call, look)));
   if (!there) return Void{};
   const std::int64_t links =
-      there->xdata.get_int(cluster::most_links_key).value_or(there->stat.nlink);
+      there->xdata.get_int(keys::response_link_count).value_or(there->stat.nlink);
   if (std::cmp_less_equal(links, names_expected)) return Void{};
   TRY(job.strays, existing_names(job, job.target, recorded_names(there->xdata, job.names)));
   return raise(Errno::again, "the target has a stale linkto file of a removed hard link");

@@ -1119,7 +1119,7 @@ TEST_F(DurabilityTest, AnAnonymousWriteWithoutASpareFragmentAsksForASyncAtClose)
     const auto asks_for_sync = [&] {
       const Write op{.fd = Fd::anonymous(scene.fd->inode(), O_RDWR),
                      .data = Payload(IoBuf::copy_of(noise(100)))};
-      return scene.client.send(op).value().xdata.contains(cluster::sync_at_close_key);
+      return cluster::needs_sync_at_close(scene.client.send(op).value().xdata);
     };
     EXPECT_FALSE(asks_for_sync());
     scene.fail("write", 2, Errno::notconn);

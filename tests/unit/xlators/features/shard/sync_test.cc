@@ -75,8 +75,7 @@ TEST_F(ShardSync, CloseSyncsOnlyAfterAWriteWithoutASpareFragment) {
     const Gfid shard = gfid_of_shard(fd, 1);
     EXPECT_TRUE(one.send(Flush{.fd = fd}));
     EXPECT_FALSE(is_synced(shard));
-    static_cast<Faults&>(*graphs[0]->find("faults"))
-        .write_xdata.set_int(cluster::sync_at_close_key, 1);
+    cluster::request_sync_at_close(static_cast<Faults&>(*graphs[0]->find("faults")).write_xdata);
     write(one, fd, block, "new");
     EXPECT_TRUE(one.send(Flush{.fd = fd}));
     EXPECT_TRUE(is_synced(shard));
