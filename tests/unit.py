@@ -31,6 +31,8 @@ SLOW_CASES = [
     # Each of these repeats a scenario with a fault or a race at every step, and takes a second or more.
     "DistributeFailure.ADirectoryWhoseRenameIsInDoubtHasOneNameInTheEnd",
     "DistributeFailure.ANameThatIsRemovedAfterHalfARenameStaysSo",
+    "DistributeFailure.ARenameThatAnotherClientFinishesIsNotTakenBack",
+    "Durability.AMoveFailsWithAnyOfItsSyncsAndLosesNothing",
     "DurabilityTest.OneBrickLosesPowerAndNoWriteIsLost",
     "DurabilityTest.SyncedDataIsReadAlthoughABrickDoesNotReturn",
     "FaultTest.AChangeThatWasCutShortIsThereOrNot",
@@ -52,7 +54,7 @@ SLOW_CASES = [
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce", "ConnectionsThatBreakLoseNothing",
         "Locks", "Link", "AnotherMover", "Xattrs", "Read", "Rename", "ModeOwnerAndTimes",
         "ModesWhileAnotherClientWrites", "TruncateAndWriteAfterIt", "ReadersSeeNoHoleWhileTheFileGrows", "RenameOverIt",
-        "Truncate", "Unlink", "ALinkSucceedsAlthoughTheMigratorRollsBackItsSource")),
+        "Truncate", "Unlink", "Append", "ALinkSucceedsAlthoughTheMigratorRollsBackItsSource")),
     "DurabilityTest.OldAndNewFragmentsThatFitByChanceAreNotKept",
     "DurabilityTest.VerificationSurvivesTheLossOfAllBricksAtEachSync",
     "FaultTest.AChangeOfAFileThatIsGoneSaysSo", "FaultTest.AnOpenFileThatLostItsNameOnABrickGetsItBack",
