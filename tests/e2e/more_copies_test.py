@@ -115,3 +115,39 @@ def test_one_of_two_bricks_is_replaced(box):
     work_through(
         box, ("replica", "2"), 2, lambda volume, new: ("replace-brick", volume.brick_name(1), new[0], "commit")
     )
+
+
+def test_cached_names_can_be_changed_before_heal_has_copied_them(box):
+    """The kernel sends no lookup, so each change meets a name that only the first brick has."""
+    volume, mount = box.mounted_volume("entry-timeout=600,attribute-timeout=600", form=("replica", "2"), bricks=2,
+                                       volume_options=[("cluster.self-heal-daemon", "off")])
+    volume.node.gluster("volume", "remove-brick", volume.name, "replica", "1", volume.brick_name(1), "force")
+    changes = {
+        "rename": (lambda d: os.rename(d / "f", d / "g"), "e g old sub"),
+        "replace": (lambda d: os.rename(d / "f", d / "old"), "e old sub"),
+        "move": (lambda d: os.rename(d / "f", d / "sub/f"), "e old sub"),
+        "rename-dir": (lambda d: os.rename(d / "sub", d / "g"), "e f g old"),
+        "replace-dir": (lambda d: os.rename(d / "sub", d / "e"), "e f old"),
+        "link": (lambda d: os.link(d / "f", d / "g"), "e f g old sub"),
+        "unlink": (lambda d: os.unlink(d / "f"), "e old sub"),
+        "rmdir": (lambda d: os.rmdir(d / "e"), "f old sub"),
+    }
+    for name in changes:
+        for directory in ("e", "sub"):
+            (mount / name / directory).mkdir(parents=True)
+        for file in ("f", "old"):
+            (mount / name / file).write_text(file)
+    new = [f"{volume.node.address}:{volume.brick.parent}/new{number}" for number in range(2)]
+    volume.node.gluster("volume", "add-brick", volume.name, "replica", "3", *new, "force")
+    time.sleep(AFTERWARDS_S)
+    assert not (volume.brick.parent / "new0/rmdir/e").exists()
+    failures = {}
+    for name, (change, _) in changes.items():
+        try:
+            change(mount / name)
+        except OSError as error:
+            failures[name] = error.strerror
+    assert not failures, failures
+    for name, (_, expected) in changes.items():
+        assert sorted(os.listdir(mount / name)) == expected.split(), name
+    assert (mount / "replace/old").read_text() == (mount / "move/sub/f").read_text() == "f"

@@ -112,9 +112,10 @@ class GoodReplicas {
   Result<ChildSet> good_now(ChangeType type, const Call& caller, const InodePtr& inode);
   /// Heals an object that has no good replica. Returns false if that did not help. Suspends.
   std::function<bool(ChangeType, const Call&, const InodePtr&)> heal_first;
-  /// Heals the names of an object that too few children have, so that its directory decides
-  /// whether it is gone. Returns false if that is not the case. The caller holds no lock. Suspends.
-  std::function<bool(const Call&, const InodePtr&)> heal_if_missing;
+  /// Heals a name, or the names of an object, that too few children have, so that its directory
+  /// decides whether it is gone. Returns false if that is not the case. The caller holds no lock.
+  /// Suspends.
+  std::function<bool(const Call&, const Loc&)> heal_if_missing;
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's
   Result<ReplicaStates> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
 

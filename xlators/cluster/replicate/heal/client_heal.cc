@@ -33,12 +33,15 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
 /// A quorum can lack an object that nobody has removed: the first of two bricks is a quorum by
 /// itself, and may have lost the object with its power or its disk.
 /// cost  1 round trip, and as Healer::heal_paths(). Suspends.
-bool Replicate::heal_if_missing(const Call& call, const InodePtr& inode) {
+bool Replicate::heal_if_missing(const Call& call, const Loc& loc) {
   if (!healer_.can_begin() || call.pid == pids::heal_info || call.pid == pids::self_heal)
     return false;
   Call own{.pid = call.pid};
-  const Lookup op{.loc = Loc::of(inode)};
+  const Lookup op{.loc = loc};
   const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
+  if (loc.is_named())
+    return !succeeded(answers).empty() && !without_object(answers).empty() &&
+           heal_name_if_possible(own, op, answers) == Healed::healed;
   if (!lacks_quorum(op, answers)) return false;
   healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
   return true;

@@ -129,6 +129,17 @@ InodePtr changed_object(const F& op) {
     return op.loc.inode;
 }
 
+/// The objects that a quorum must have for the change, followed by the name that it removes.
+template <Change F>
+std::vector<Loc> prerequisites(const F& op) {
+  if constexpr (std::same_as<F, Rename>)
+    return {Loc::of(op.from.parent), Loc::of(op.to.parent), Loc::of(op.from.parent, op.from.name)};
+  else if constexpr (AnyOf<F, Unlink, Rmdir>)
+    return {Loc::of(op.loc.parent), Loc::of(op.loc.parent, op.loc.name)};
+  else
+    return {Loc::of(changed_object(op))};
+}
+
 /// Whether the fop identifies the objects that it changes.
 template <Change F>
 bool is_complete(const F& op) {

@@ -58,11 +58,9 @@ class Transaction {
   /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
-    if constexpr (!std::same_as<F, Rename>)
-      if (!reply && !is_sent_ &&
-          (reply.error() == Errno::stale || reply.error() == Errno::notconn) &&
-          replicas_.heal_if_missing && replicas_.heal_if_missing(call_, changed_object(op_)))
-        reply = lock_and_change();
+    if (!reply && !is_sent_ && (reply.error() == Errno::stale || reply.error() == Errno::notconn) &&
+        heal_prerequisites())
+      reply = lock_and_change();
     if constexpr (std::same_as<F, Write>)
       reply = append_keys::with_verdict(op_, std::move(reply), is_sent_ && !is_refused_by_all_);
     if constexpr (AnyOf<F, Write, Fsync>)
@@ -97,6 +95,15 @@ class Transaction {
   }
 
  private:
+  /// New bricks can be the majority, and lack what the caller has not looked up since they were
+  /// added. Returns whether too few children had something that the change needs. Suspends.
+  bool heal_prerequisites() {
+    if (!replicas_.heal_if_missing) return false;
+    bool was_missing = false;
+    for (const Loc& loc : prerequisites(op_)) was_missing |= replicas_.heal_if_missing(call_, loc);
+    return was_missing;
+  }
+
   /// The caller expects the file's data to be on disk afterwards.
   bool is_synchronous() const {
     if constexpr (std::same_as<F, Write>)
