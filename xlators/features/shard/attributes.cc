@@ -49,7 +49,8 @@ Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state
   std::lock_guard turn(state->timing);
   const std::optional<FileTime> time = state->written_at;
   if (!time || state->is_time_stored) return Void{};
-  Call call = caller_flags::for_housekeeping({.time_flags = time_flags::ctime, .time = *time});
+  Call call = caller_flags::for_housekeeping(
+      {.time_flags = time_flags::ctime | time_flags::mtime, .time = *time});
   Fsetattr op{.fd = Fd::anonymous(inode, O_RDWR), .valid = setattr_valid::mtime};
   op.stbuf.mtime = *time;
   if (const auto done = next(call, op); !done && !is_gone(done.error())) {

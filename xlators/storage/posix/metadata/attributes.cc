@@ -61,6 +61,19 @@ Errno change_mdata(const Call& call, const Node& node, MdataCache& times, const 
   return flags ? times.advance_and_flush(node, flags, call.time) : Errno::ok;
 }
 
+/// Returns the attributes to set. Shard reports the time of a write to another block with a delay.
+/// Like the time of any write, it must not replace that of a later one.
+template <class F>
+Iatt wanted_attributes(const Call& call, const F& op, const Iatt& before) {
+  Iatt wanted = op.stbuf;
+  if (op.valid != setattr_valid::mtime || !(call.time_flags & time_flags::mtime) ||
+      !caller_flags::has(call, caller_flags::housekeeping))
+    return wanted;
+  // An mtime after the ctime is a future date that a program has set.
+  if (before.mtime <= before.ctime) wanted.mtime = std::max(wanted.mtime, before.mtime);
+  return wanted;
+}
+
 /// Whether the request is an application's change of mode that has reached a linkto file. It was
 /// meant for a file that has migrated, and would turn the linkto file into an empty file that hides
 /// it. The unchanged mode in the reply makes the client repeat the request at the new location.
@@ -121,11 +134,12 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
     // A forced mode must not open the recycle bin or its records to other users.
     if (!recycle::is_bin(target.gfid()) && call.pid != pids::trash)
       mode = target.is_dir() ? settings.directory_mode(mode) : settings.file_mode(mode);
-    const Errno changed = change(target.node(), target.before(), op.stbuf, op.valid, mode);
+    const Iatt wanted = wanted_attributes(call, op, reply.prestat);
+    const Errno changed = change(target.node(), target.before(), wanted, op.valid, mode);
     if (changed != Errno::ok) return fail(changed, name());
     if (settings.options.ctime) {
       const Errno timed =
-          change_mdata(call, target.node(), target.object().times, op.stbuf, op.valid);
+          change_mdata(call, target.node(), target.object().times, wanted, op.valid);
       if (timed != Errno::ok) return fail(timed, name());
     }
     TRY(reply.poststat, target.iatt_now());

@@ -261,6 +261,23 @@ TEST_F(ShardTest, TimesFollowWritesAndObeyTouch) {
   });
 }
 
+TEST_F(ShardTest, ADelayedTimeDoesNotReplaceThatOfALaterWrite) {
+  with_volume([&] {
+    SimClient one = client(), two = client();
+    const FdPtr early = create(one, "f");
+    write(one, early, 0, pattern(2 * block));
+    const FdPtr late = open(two, "f");
+    this_fiber::sleep_for(seconds(50));
+    write(one, early, block, "x");
+    this_fiber::sleep_for(std::chrono::milliseconds(300));
+    write(two, late, block, "y");
+    ASSERT_TRUE(two.send(Flush{.fd = late}));
+    const FileTime written = two.lookup("f")->stat.mtime;
+    this_fiber::sleep_for(seconds(2));
+    EXPECT_EQ(one.lookup("f")->stat.mtime, written);
+  });
+}
+
 TEST_F(ShardTest, ATimeDoesNotGoBackWhileItIsStored) {
   with_volume([&] {
     SimClient one = client();
