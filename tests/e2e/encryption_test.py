@@ -1,22 +1,18 @@
 """storage.require-encryption, and the procedures of the guide to encryption at rest."""
 
 import os
-import subprocess
-import uuid
 from pathlib import Path
 
 from lib import s3
-from lib.case import Skipped, needs, quick, timeout
+from lib.case import needs, quick, timeout
 from lib.disks import LoopDisk
+from lib.encryption import CONTENT, GUIDE, NAME, QUICK_START, do, has_secret, write_secret
 from lib.manual import SERVERS, Site, steps
 from lib.pool import connected, make_pool
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
-GUIDE = "docs/guide/encryption.md"
-QUICK_START = "docs/guide/quick-start.md"
 OPTION = "storage.require-encryption"
-NAME, CONTENT, XATTR = "confidential-name", "confidential-content", "confidential-xattr"
 
 # -- The option, with an imitation of sysfs ---------------------------------------------------------
 
@@ -148,76 +144,11 @@ def test_real_file_systems_name_their_plain_devices(box):
 # -- The guide ------------------------------------------------------------------------------------
 
 
-def do(site, host, command, uid=0):
-    status, output = site.shell(host, command, uid)
-    assert status == 0, f"{host}# {command}\n{output}"
-    return output
-
-
-def write_secret(site, directory, uid=0):
-    do(site, "client1", f"cd {directory} && yes {CONTENT} | head -c 9M > {NAME} && "
-       f"setfattr -n user.note -v {XATTR} {NAME} && sync {NAME}", uid)
-
-
-def has_secret(*paths):
-    """Whether these files or trees contain a known name, content or xattr."""
-    status = subprocess.run(["grep", "-rqaF", "confidential-", *paths], check=False).returncode
-    assert status in (0, 1)
-    return status == 0
-
-
 def assert_bricks_are_unreadable(site):
     for server in SERVERS:
         brick = site.nodes[server].file("/srv/disk1/data")
         assert not has_secret(brick)
         assert "confidential-" not in do(site, server, "find /srv/disk1; getfattr -R -d -m - /srv/disk1 2>&1")
-
-
-class LuksSite(Site):
-    """The hosts share one kernel, so each needs a name of its own for the mapping."""
-
-    def __init__(self, box):
-        self.mappings = {name: f"test_{uuid.uuid4().hex}" for name in (*SERVERS, "client1")}
-        super().__init__(box)
-
-    def shell(self, name, command, uid=0):
-        command = command.replace("disk1_crypt", self.mappings[name])
-        if command.startswith("cryptdisks_"):
-            command += " && dmsetup mknodes"  # the hosts have no udev
-        return super().shell(name, command, uid)
-
-    def close_mappings(self):
-        """The kernel removes each of them when its file system is unmounted at the end of the test."""
-        for mapping in self.mappings.values():
-            if os.path.exists(f"/dev/mapper/{mapping}"):
-                run(["cryptsetup", "close", "--deferred", mapping])
-
-
-@timeout(1200)
-def test_bricks_on_luks(box):
-    run(["modprobe", "dm-crypt"], check=False)  # it may be built in
-    if "device-mapper" not in Path("/proc/misc").read_text():
-        raise Skipped("this kernel has no device-mapper")
-    site = LuksSite(box)
-    try:
-        site.follow(GUIDE, "Prepare an encrypted disk")
-        for heading in ("3. Form the pool", "4. Create and start the volume", "5. Mount the volume"):
-            site.follow(QUICK_START, heading)
-        site.follow(GUIDE, "Require encryption")
-        write_secret(site, "/mnt/data")
-        assert has_secret(site.nodes["server2"].file("/srv/disk1/data"))
-        site.follow(GUIDE, "Change a key")
-
-        site.follow(GUIDE, "Lock a disk")
-        assert not has_secret(do(site, "server2", "echo /dev/sdX").strip())
-        do(site, "client1", "echo missed > /mnt/data/while-locked")
-        assert "is still offline" in do(site, "server1", "gluster volume start data force")
-        assert do(site, "server2", "ls -A /srv/disk1") == ""
-        site.follow(GUIDE, "Unlock a disk")
-        wait_for("the heal", lambda: site.shell("server2", "cat /srv/disk1/data/while-locked") == (0, "missed\n"),
-                 timeout_s=200, poll_s=1)
-    finally:
-        site.close_mappings()
 
 
 def test_changing_the_key_of_a_disk(box):

@@ -21,7 +21,7 @@ EXPECTED = [
     # The test is about machines without RDMA.
     ("e2e/no_rdma_test:*", "this machine has RDMA devices"),
     # Small kernels for virtual machines leave it out.
-    ("e2e/encryption_test:*", "this kernel has no device-mapper"),
+    ("e2e/luks_test:*", "this kernel has no device-mapper"),
     # Debian 12 has no AWS CLI that sends checksums.
     ("e2e/s3_clients_test:*", "ASHLAR_CURRENT_AWS does not name"),
 ]
