@@ -171,7 +171,7 @@ def test_gocryptfs_and_qemu_keep_their_data_from_the_servers(box):
     do(site, "server1", "gluster volume set data features.shard on features.shard-block-size 4MB")
     do(site, "client1", "umount /mnt/data && mount -t glusterfs server1:/data /mnt/data")
     site.follow(GUIDE, "Encrypt a directory with gocryptfs")
-    write_secret(site, "/mnt/private")
+    write_secret(site, "/mnt/private", "9M")  # three shards
     site.follow(GUIDE, "Change the password of a directory")
     # A second client, which has the new password.
     do(site, "client1", "mkdir /mnt/second /mnt/shown && mount -t glusterfs server1:/data /mnt/second")

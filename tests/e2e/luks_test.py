@@ -41,7 +41,7 @@ def test_bricks_on_luks(box):
         for heading in ("3. Form the pool", "4. Create and start the volume", "5. Mount the volume"):
             site.follow(QUICK_START, heading)
         site.follow(GUIDE, "Require encryption")
-        write_secret(site, "/mnt/data")
+        write_secret(site, "/mnt/data", "256K")
         assert has_secret(site.nodes["server2"].file("/srv/disk1/data"))
         site.follow(GUIDE, "Change a key")
 

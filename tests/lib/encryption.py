@@ -13,9 +13,9 @@ def do(site, host, command, uid=0):
     return output
 
 
-def write_secret(site, directory, uid=0):
-    do(site, "client1", f"cd {directory} && yes {CONTENT} | head -c 9M > {NAME} && "
-       f"setfattr -n user.note -v {XATTR} {NAME} && sync {NAME}", uid)
+def write_secret(site, directory, size):
+    do(site, "client1", f"cd {directory} && yes {CONTENT} | head -c {size} > {NAME} && "
+       f"setfattr -n user.note -v {XATTR} {NAME} && sync {NAME}")
 
 
 def has_secret(*paths):
