@@ -308,6 +308,7 @@ def test_a_restore_leaves_no_records_behind(box):
     assert "not a time" in recycle(mount, "list", "--since", "2030-02-30", top, check=False).stderr
 
 
+@timeout(900)
 def test_a_bin_that_a_crash_left_without_a_gfid_is_adopted(box):
     volume, mount = with_bin(box)
     (volume.bricks[0] / BIN).mkdir()

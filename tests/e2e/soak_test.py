@@ -265,7 +265,12 @@ class Site:
         for mount in self.mounts:
             self.volume.wait_for_bricks(mount, len(self.volume.bricks))
         # A gateway that has not reconnected yet makes new files that need heal, so one good report is not enough.
-        wait_for("a whole volume", lambda: is_whole() and not time.sleep(3) and is_whole(), timeout_s=300, poll_s=1)
+        wait_for("a whole volume", lambda: is_whole() and not time.sleep(3) and is_whole(), timeout_s=300, poll_s=1,
+                 failure=self.failure_with_state)
+
+    def failure_with_state(self, text):
+        commands = (("health",), ("volume", "heal", "data", "info"))
+        return AssertionError("\n".join([text, *(self.spared.gluster(*one, check=False).stdout for one in commands)]))
 
     def grow(self, *form):
         paths = [node.sandbox.new_store(kind=self.store_kind) / "brick" for node in self.nodes]
