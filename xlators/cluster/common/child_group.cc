@@ -119,7 +119,8 @@ Result<FdPtr> ChildGroup::open_on(std::size_t child, Fd& fd) {
 }
 
 void ChildGroup::log_disk_error(std::size_t child, std::string_view fop, const Error& error) const {
-  if (is_disk_error(error.code))
+  // A brick also answers EIO to a request that was placed by an outdated layout.
+  if (is_disk_error(error.code) && !error.xdata.contains(keys::preop_check_failed))
     log_.warning("{} failed on {}: {}", fop, children_[child].xlator->name(), describe(error));
 }
 
