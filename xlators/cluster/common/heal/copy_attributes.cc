@@ -142,13 +142,19 @@ Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t
 Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat) {
   Lookup look{.loc = Loc::of(group.inodes().intern(stat))};
   look.xdata.set_int(keys::mdata, 1);
-  auto others = group.wind_all(group.up() - ChildSet::of(child), call, look);
-  for (const std::size_t other : succeeded(others)) {
-    Lookup::Reply& copy = **others[other];
-    if (copy.stat.ctime > stat.ctime) {
+  auto copies = group.wind_all(group.up(), call, look);
+  FileTime ctime = stat.ctime;
+  if (succeeded(copies).contains(child)) {
+    // A copy that heal has just created shows the brick's clock until its attributes are healed.
+    if (!(*copies[child])->xdata.contains(keys::mdata)) return Void{};
+    ctime = (*copies[child])->stat.ctime;
+  }
+  for (const std::size_t other : succeeded(copies) - ChildSet::of(child)) {
+    Lookup::Reply& copy = **copies[other];
+    if (copy.stat.ctime > ctime) {
       TRY_VOID(advance_ctime(group, call, child, copy));
-    } else if (stat.ctime > copy.stat.ctime) {
-      copy.stat.ctime = stat.ctime;
+    } else if (ctime > copy.stat.ctime) {
+      copy.stat.ctime = ctime;
       TRY_VOID(advance_ctime(group, call, other, copy));
     }
   }

@@ -38,6 +38,16 @@ Fsync sync_of_sinks(const FdPtr& fd, const ReplicaStates& seen, bool is_source_i
   return op;
 }
 
+/// Returns the one of `others` with the latest times, or `source` if none has later ones.
+std::size_t with_latest_times(const ReplicaStates& seen, std::size_t source, ChildSet others) {
+  const auto times_of = [&](std::size_t child) {
+    return std::pair(seen[child]->stat.ctime, seen[child]->stat.mtime);
+  };
+  for (const std::size_t child : others& answered(seen))
+    if (times_of(child) > times_of(source)) source = child;
+  return source;
+}
+
 }  // namespace
 
 struct Healer::DataPlan : Plan {
@@ -56,6 +66,8 @@ struct Healer::DataPlan : Plan {
   bool fills_holes = false;  ///< The source has no holes, but a sink does.
   /// The whole file stays locked from the choice of the source to the end of the heal.
   bool stays_locked = false;
+  /// No replica is known to differ from the source yet, so the file keeps its ctime.
+  bool is_unchanged = false;
   std::string key;  ///< The key for chunk checksums; empty if a brick does not support them.
 
   std::uint64_t size_of(std::size_t child) const { return seen[child]->stat.size; }
@@ -143,8 +155,9 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
   if (!plan.stays_locked && !lock_all(lock, plan.present, false)) return Healed::incomplete;
   // Clients can do without the source if it has peers, and its attributes are then stale. They may
   // also have read from the peers during the heal, so the ctime advances again.
-  if (!plan.peers.empty() && !(still_good(call, fd, plan).contains(plan.source) &&
-                               renew_ctime(group_, call, inode, plan.source, plan.present))) {
+  if (!plan.peers.empty() &&
+      !(still_good(call, fd, plan).contains(plan.source) &&
+        (plan.is_unchanged || renew_ctime(group_, call, inode, plan.source, plan.present)))) {
     if (!plan.stays_locked) unlock_all(lock, plan.present);
     return Healed::incomplete;
   }
@@ -243,7 +256,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
 }
 
 /// Records `winner` as the only source on the bricks, before anything is copied.
-/// cost  4 round trips. Suspends.
+/// cost  2 to 4 round trips; 6 more if it lacks the latest times. Suspends.
 bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner, DataPlan& plan) {
   // If the choice turned good replicas into sinks, the file would depend on the source's disk
   // alone. They become peers instead, unless they lack more than heal can copy under the lock.
@@ -256,8 +269,24 @@ bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner
       if (group_.arbiters().contains(child) || plan.size_of(child) + locked_bytes_max >= size)
         plan.peers.add(child);
   plan.sources = ChildSet::of(winner);
-  // Clients may have cached the content of a replica that loses.
-  if (!renew_ctime(group_, call, inode, winner, plan.present)) return false;
+  // A killed brick keeps the data of its last writes, but can lose their times.
+  const ChildSet data_peers = plan.peers - group_.arbiters();
+  bool has_times = with_latest_times(plan.seen, winner, data_peers) == winner;
+  const auto restore_times = [&] {
+    const Inspection now = look(call, Loc::of(inode), {}, plan.present);
+    if (!now.is_complete()) return;
+    const std::size_t latest = with_latest_times(
+        now.seen, winner, data_peers - accused(now.witnesses, ChangeType::metadata));
+    has_times = latest == winner || !copy_times(group_, call, inode, latest, plan.sources).empty();
+  };
+  if (!has_times && !(with_times_locked(call, inode, plan.present, restore_times) && has_times))
+    return false;
+  // Clients may have cached the content of a replica that loses. A later ctime of the winner can be
+  // that of an interrupted heal, which has already replaced such content.
+  plan.is_unchanged = (plan.peers | plan.sources) == group_.all();
+  for (const std::size_t peer : data_peers)
+    if (plan.seen[peer]->stat.ctime < plan.seen[winner]->stat.ctime) plan.is_unchanged = false;
+  if (!plan.is_unchanged && !renew_ctime(group_, call, inode, winner, plan.present)) return false;
   if (!make_source(call, inode, ChangeType::data, winner, plan.before, plan.peers)) return false;
   // The end of the heal subtracts the changelog as it is now.
   const Inspection found = look(call, Loc::of(inode), {}, plan.present);
@@ -476,6 +505,9 @@ Result<Void> Healer::copy_part(Call& call, const FdPtr& fd, DataPlan& plan, Part
   // The sinks stay blamed, but get the rest of the file: the source's disk may fail further.
   if (!read) plan.unreadable = read.error();
   if (!read || read->empty()) return Void{};
+  if (plan.is_unchanged)
+    TRY_VOID(renew_ctime(group_, call, fd->inode(), plan.source, plan.present));
+  plan.is_unchanged = false;
   const Payload& data = *read;
   const bool is_hole = plan.is_sparse && is_zero(data);
   const std::uint64_t end = offset + data.size();
