@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/heal/latest_times.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -36,16 +37,6 @@ Fsync sync_of_sinks(const FdPtr& fd, const ReplicaStates& seen, bool is_source_i
   else
     op.xdata.set_int(lost_writes::accepted_key, 1);
   return op;
-}
-
-/// Returns the one of `others` with the latest times, or `source` if none has later ones.
-std::size_t with_latest_times(const ReplicaStates& seen, std::size_t source, ChildSet others) {
-  const auto times_of = [&](std::size_t child) {
-    return std::pair(seen[child]->stat.ctime, seen[child]->stat.mtime);
-  };
-  for (const std::size_t child : others& answered(seen))
-    if (times_of(child) > times_of(source)) source = child;
-  return source;
 }
 
 }  // namespace

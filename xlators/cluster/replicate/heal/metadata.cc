@@ -3,6 +3,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/heal/latest_times.h"
 #include "xlators/cluster/replicate/torn_layout.h"
 
 namespace ashlar::replicate {
@@ -20,6 +21,16 @@ std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet 
   }
   if (leading) reached("replicate heal: a replica with a linkto xattr wins a metadata conflict");
   return leading;
+}
+
+/// Only a replica that has stored times and is not blamed for anything can replace `source`.
+std::size_t source_of_times(const Answers<Lookup>& answers, const ReplicaStates& seen,
+                            std::size_t source, ChildSet arbiters) {
+  ChildSet good;
+  for (const std::size_t child : succeeded(answers) - arbiters)
+    if ((*answers[child])->xdata.contains(keys::mdata)) good.add(child);
+  for (const ChangeType type : all_types) good -= accused(witnesses_of(seen), type);
+  return with_latest_times(seen, source, good);
 }
 
 }  // namespace
@@ -47,8 +58,11 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
       }
       return Void{};
     });
-    const ChildSet old = outdated(found.seen, *plan);
-    plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
+    Plan times = *plan;
+    times.source = source_of_times(found.answers, found.seen, plan->source, group_.arbiters());
+    times.healed.add(plan->source);
+    const ChildSet old = outdated(found.seen, times);
+    plan->healed -= old - copy_times(group_, call, inode, times.source, old);
     const Iatt& stat = found.seen[plan->source]->stat;
     const ChildSet written =
         std::exchange(plan->healed, make_durable(call, inode, stat.type(), plan->healed));

@@ -31,12 +31,13 @@ FileTime ctime_on(Graph& graph, std::size_t brick, const InodePtr& inode) {
 }
 
 /// Leaves the mark of a client that has died during a change. `word` is 0 for data, 2 for entries.
-void mark_dirty(Graph& graph, const InodePtr& inode, std::size_t word) {
+void mark_dirty(Graph& graph, const InodePtr& inode, std::size_t word, std::size_t bricks = 3) {
   std::string counters(12, '\0');
   counters[(word * 4) + 3] = 1;
   Xattrop mark{.loc = Loc::of(inode)};
   mark.dict.set_bytes(DictKey("trusted.afr.dirty"), counters);
-  for (const std::size_t brick : {0U, 1U, 2U}) EXPECT_TRUE(send_to_brick(graph, brick, mark));
+  for (std::size_t brick = 0; brick < bricks; ++brick)
+    EXPECT_TRUE(send_to_brick(graph, brick, mark));
 }
 
 /// A client may have cached the content of any replica, together with the times that all have.
@@ -65,6 +66,34 @@ TEST_F(HealTimesTest, AFileGetsANewCtimeWhenHealResolvesAnInterruptedWrite) {
   for (const std::uint64_t size : {3U, 5U << 20U})
     REQUIRE_BRICKS(simulate(1, {.has_times = true},
                             [&](SimGroup& group) { heal_interrupted_write(group, size); }));
+}
+
+/// The first brick was killed before a post-op for the data (`word` 0) or the attributes (1).
+void heal_replica_with_old_times(SimGroup& group, std::size_t word) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(1));
+  make_file(client, "f", "text");
+  const InodePtr file = open_file(client, "f")->inode();
+  this_fiber::sleep_for(std::chrono::seconds(3));
+  mark_dirty(*graph, file, word, 1);
+  const FileTime time{.sec = ctime_on(*graph, 0, file).sec + 1};
+  Setattr later{.loc = Loc::of(file), .valid = setattr_valid::ctime | setattr_valid::mtime};
+  later.stbuf.ctime = later.stbuf.mtime = time;
+  for (const std::size_t brick : {1U, 2U}) EXPECT_TRUE(send_to_brick(*graph, brick, later));
+  heal_all(group);
+  for (const std::size_t brick : {0U, 1U, 2U}) {
+    const auto found = send_to_brick(*graph, brick, Lookup{.loc = Loc::of(file)});
+    EXPECT_TRUE(found && found->stat.mtime == time && found->stat.ctime == time)
+        << "word " << word << ", brick " << brick;
+  }
+  graph->stop();
+}
+
+TEST_F(HealTimesTest, AKilledReplicaDoesNotChangeTheTimesOfTheOthers) {
+  for (const std::size_t word : {0U, 1U})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true},
+                            [&](SimGroup& group) { heal_replica_with_old_times(group, word); }));
 }
 
 /// A change with a stamp from a slow clock advances only the ctime, and so does its rollback.
