@@ -313,10 +313,12 @@ Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   if (!file.state) return pass(call, op);
   const Result<Void> synced = sync_for_close(call, file, op.fd);
   announce_writes(file.inode, file.state);
-  (void)store_times(file.inode, file.state);  // logged; no data depends on it
+  const Result<Void> dated = store_times(file.inode, file.state);
   SizeKeeper::request_release(*file.state);
   Result<Flush::Reply> reply = pass(call, op);  // releases the POSIX locks in any case
   TRY_VOID(synced);
+  // Caches and backups would take the file for unchanged.
+  if ((op.fd->flags() & O_ACCMODE) != O_RDONLY) TRY_VOID(dated);
   return reply;
 }
 

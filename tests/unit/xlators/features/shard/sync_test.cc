@@ -67,6 +67,19 @@ TEST_F(ShardSync, AnErrorOfAShardIsNoHole) {
   });
 }
 
+TEST_F(ShardSync, CloseFailsIfTheMtimeCannotBeStored) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(2 * block));
+    script.fails = [](const Request& request) { return request.fop == "fsetattr"; };
+    write(one, fd, block, "new");
+    EXPECT_FALSE(one.send(Flush{.fd = fd}));
+    script.fails = {};
+    EXPECT_TRUE(one.send(Flush{.fd = fd}));
+  });
+}
+
 TEST_F(ShardSync, CloseSyncsOnlyAfterAWriteWithoutASpareFragment) {
   with_volume([&] {
     SimClient one = client();
