@@ -38,7 +38,9 @@ PROGRAMS = {
     "georep": ("tests/sim/georep/georep_sim", "{0} {0}"),
     "bin-sweep": (CLUSTER_SIM, "--volume distribute2,bin,caches,read,defaults "
                   "--sweep 'mkdir d,create d/c,unlink d/c,create d/a,link d/a d/b:unlink d/b:client'"),
+    "crash-sweep": (CLUSTER_SIM, "--volume distribute2,caches,read,defaults --sweep 'mkdir d:mknod d/a:crash'"),
     # For a fault that random histories do not show.
+    "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),

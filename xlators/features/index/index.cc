@@ -22,10 +22,8 @@ constexpr std::string_view own_prefix = "glusterfs.xattrop_";
 
 /// The start of the range that replicate locks for a metadata change.
 constexpr std::int64_t metadata_start = std::numeric_limits<std::int64_t>::max() - 1;
-constexpr KeyName afr_dirty{"trusted.afr.dirty"};
 constexpr std::string_view one_metadata_change("\0\0\0\0\0\0\0\1\0\0\0\0", 12);
 
-constexpr std::size_t pending_index = 0, dirty_index = 1;
 static_assert(index_keys::lists.size() == index_kinds);
 constexpr IndexKind kind_of(std::size_t place) { return static_cast<IndexKind>(place); }
 
@@ -444,7 +442,7 @@ void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& stat
     } else if (clean < known) {
       log_failure(add(gfid, kind, state));
       may_purge = false;
-    } else {
+    } else if (kind != pending_index || !is_still_damaged(gfid)) {
       log_failure(remove(gfid, kind, state));
     }
   }
@@ -521,6 +519,10 @@ Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
     if (op.name_ == index_keys::lists[i].text)
       reply.dict.set_bytes(index_keys::lists[i],
                            std::string(gfids_[i].bytes.begin(), gfids_[i].bytes.end()));
+  if (!reply.dict.empty() && (call.pid == pids::self_heal || call.pid == pids::heal_info)) {
+    has_healer_ = true;
+    list_damage();
+  }
   const bool is_pending = op.name_ == keys::xattrop_index_count.text;
   if (is_pending || op.name_ == dirty_count.text) {
     TRY(const std::uint64_t count, current_count(is_pending ? pending_index : dirty_index));

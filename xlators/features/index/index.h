@@ -2,10 +2,13 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
+#include <set>
 
 #include "core/xlator.h"
 #include "index_store.h"
+#include "protocol/brick/own_damage.h"
 #include "protocol/recovery_keys.h"
 #include "recovery.h"
 #include "watchlist.h"
@@ -95,10 +98,14 @@ class Index final : public Xlator {
 
   Result<Void> init() override;
   void fini() override;
+  void notify(Xlator& from, const Event& event) override;
   Result<Void> reconfigure(const OptionMap& map) override;
   void dump(StateDump& out) const override;
 
  private:
+  static constexpr KeyName afr_dirty{"trusted.afr.dirty"};
+  static constexpr std::size_t pending_index = 0, dirty_index = 1;
+
   /// The effect of one xattrop on the index, by kind (`pending`, `dirty`).
   struct Plan {
     std::array<bool, 2> is_watched{}, is_raised{};
@@ -173,6 +180,11 @@ class Index final : public Xlator {
   /// Recounts a short index. For a long one it returns the cached count, and starts a recount.
   Result<std::uint64_t> current_count(std::size_t kind);
 
+  // damage.cc
+  void list_damage();
+  Result<Void> mark_unreadable(const InodePtr& file, IndexedInode& state);
+  bool is_still_damaged(const Gfid& gfid);
+
   // virtual_directories.cc
   const VirtualDirectory* virtual_of(const InodePtr& inode) const;
   Result<Iatt> attributes(const Gfid& gfid, const IndexPlace& place);
@@ -197,6 +209,11 @@ class Index final : public Xlator {
   std::array<Nanos, 2> recount_after_{};   ///< For a long index.
   std::uint64_t changes_ = 0;  ///< Counts updates; one during a recount voids that recount.
   std::uint64_t created_by_heal_ = 0;
+  /// A healer has asked for the index. A brick without redundancy has the same options, but nobody
+  /// would remove its entries.
+  bool has_healer_ = false;
+  std::set<std::pair<Gfid, own_damage::Kind>> unlisted_damage_;
+  std::map<Gfid, std::uint64_t> failed_syncs_;  ///< Counts them for each file that may be damaged.
 };
 
 }  // namespace ashlar

@@ -7,6 +7,7 @@
 #include "core/process.h"
 #include "core/report.h"
 #include "core/usable_space.h"
+#include "protocol/brick/own_damage.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
@@ -71,7 +72,9 @@ Result<Void> Posix::init() {
                         .uid = options.brick_uid,
                         .gid = options.brick_gid,
                         .checksum_generation = generation,
-                        .now_s = [own = &lane()] { return own->wall_time().sec; }},
+                        .now_s = [own = &lane()] { return own->wall_time().sec; },
+                        .has_gfid2path = options.gfid2path,
+                        .has_pgfid = options.update_link_count_parent},
                        log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
@@ -91,6 +94,15 @@ Result<Void> Posix::init() {
 }
 
 void Posix::start_background() {
+  // The lane may run the report after this translator, and the brick with it, has been destroyed.
+  brick_->on_disk_failure = [own = &lane(), self = std::make_shared<Posix*>(this)](const Gfid& gfid,
+                                                                                   bool is_sync) {
+    const auto kind = is_sync ? own_damage::Kind::failed_sync : own_damage::Kind::failed_read;
+    own->post([weak = std::weak_ptr(self), gfid, kind] {
+      if (const auto posix = weak.lock(); posix && !(*posix)->nursery_.is_closing())
+        (*posix)->notify_parents(own_damage::event(gfid, kind));
+    });
+  };
   brick_->checksums().on_corrupt = [own = &lane(), brick = brick_.get()](const Gfid& gfid) {
     own->post([own, fields = bad_file_fields(*brick, gfid)] {
       post_event(*own, "BITROT_BAD_FILE", fields);

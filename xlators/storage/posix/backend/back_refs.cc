@@ -62,7 +62,11 @@ Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
                     std::string_view name) {
   const Gfid2Path reference = gfid2path(parent, name);
   const Errno room = check_xattr_room(brick, node, reference.key, reference.value.size());
-  return room == Errno::ok ? node.set_xattr(reference.key.c_str(), reference.value, 0) : room;
+  if (room != Errno::ok) return room == Errno::nospc ? Errno::ok : room;
+  const Errno set = node.set_xattr(reference.key.c_str(), reference.value, 0);
+  const bool is_object_full = set == Errno::nospc && exceeds_xattr_block(brick, node, reference.key,
+                                                                         reference.value.size());
+  return is_object_full ? Errno::ok : set;
 }
 
 std::string pgfid_key(const Gfid& parent) { return names::pgfid + parent.text(); }
@@ -86,6 +90,16 @@ Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference) {
   const char disk[4] = {static_cast<char>(count >> 24), static_cast<char>(count >> 16),
                         static_cast<char>(count >> 8), static_cast<char>(count)};
   return node.set_xattr(key.c_str(), {disk, sizeof disk}, 0);
+}
+
+Errno recount_pgfid(const Brick& brick, const Node& node, const Gfid& parent,
+                    const struct stat& st) {
+  std::vector<EntryLocation> links;
+  if (const Errno found = find_names(brick, parent, st.st_ino, links); found != Errno::ok)
+    return found;
+  const Errno removed = node.remove_xattr(pgfid_key(parent).c_str());
+  if (removed != Errno::ok && removed != Errno::nodata) return removed;
+  return links.empty() ? Errno::ok : add_to_pgfid(node, parent, static_cast<int>(links.size()));
 }
 
 Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const struct stat& st,

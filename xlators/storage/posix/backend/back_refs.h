@@ -17,9 +17,9 @@ struct Gfid2Path {
   std::string value;  ///< <pgfid>/<name>
 };
 Gfid2Path gfid2path(const Gfid& parent, std::string_view name);
-/// Records a further name of the object in gfid2path.
-/// errors  nospc: there is no room; the only effect is that the object's list of paths lacks the
-///         name
+/// Records a further name of the object in gfid2path. An object that has used up its room for
+/// xattrs goes without, and its list of paths lacks the name.
+/// errors  nospc: the file system is full
 Errno add_gfid2path(const Brick& brick, const Node& node, const Gfid& parent,
                     std::string_view name);
 /// "trusted.pgfid.<pgfid>"
@@ -29,6 +29,9 @@ std::string pgfid_key(const Gfid& parent);
 /// cost  2 syscalls
 /// errors  nodata: a count to be lowered does not exist · io: the xattr is not 4 bytes long
 Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference);
+/// Sets that count to the number of names that the file has in `parent`, which it lists.
+Errno recount_pgfid(const Brick& brick, const Node& node, const Gfid& parent,
+                    const struct stat& st);
 
 /// Returns the object's paths in the volume. Directories are resolved by their handles, other
 /// objects by their gfid2path xattrs.

@@ -28,6 +28,7 @@
 namespace ashlar::posix {
 
 class Checksums;
+class NameChanges;
 class Salvage;
 
 /// Shared, so that work in flight keeps a descriptor open that the cache has evicted.
@@ -156,7 +157,8 @@ struct BrickConfig {
   std::int64_t uid = -1, gid = -1;
   /// Set if the brick keeps checksums: a random number, for Epochs::enable.
   std::optional<std::uint32_t> checksum_generation;
-  std::function<std::int64_t()> now_s = {};  ///< Returns the seconds since 1970, on any thread.
+  std::function<std::int64_t()> now_s = {};      ///< Returns the seconds since 1970, on any thread.
+  bool has_gfid2path = true, has_pgfid = false;  ///< The kinds of back references that it keeps.
 };
 
 /// The only name of a file, which a request is about to remove or replace.
@@ -169,7 +171,7 @@ struct LastName {
 };
 
 /// The open brick directory and its handles. Immutable after open(), except for the change records,
-/// the undo logs, the checksums, salvage and the change counter.
+/// the undo logs, the checksums, salvage, the record of name changes and the change counter.
 class Brick {
  public:
   /// Checks the brick directory and prepares .glusterfs. Blocks.
@@ -189,12 +191,16 @@ class Brick {
   ChangeRecords& changes() const { return *changes_; }
   UndoLogs& undo_logs() const { return *undo_logs_; }
   Checksums& checksums() const { return *checksums_; }
+  NameChanges& name_changes() const { return *name_changes_; }
   Salvage& salvage() const { return *salvage_; }
   int first_level(const Gfid& gfid) const { return first_level_[gfid.bytes[0]].get(); }
 
   /// Counts the handles that were added or removed without a request to do so. Quota accounting
   /// does not see those changes, and counts the brick again.
   std::atomic<std::int64_t>& repairs() const { return repairs_; }
+
+  /// DataFile calls this, on any thread, when the disk has failed to read or to sync a file.
+  std::function<void(const Gfid&, bool is_sync)> on_disk_failure = [](const Gfid&, bool) {};
 
   /// See xattr_limit_of().
   std::size_t xattr_limit() const { return xattr_limit_; }
@@ -230,13 +236,14 @@ class Brick {
   Result<Void> link_directory_handle(const Gfid& gfid, const Gfid& parent,
                                      std::string_view name) const;
   /// Call this before a directory is renamed to (parent, name). It creates the new handle in the
-  /// unlink directory and moves the old one there, so that no later step needs a new inode.
-  /// errors  nospc: the file system is full, and nothing has changed · cost  2 syscalls
+  /// unlink directory, so that no later step needs space.
+  /// errors  nospc: the file system is full, and nothing has changed · cost  1 syscall
   Errno begin_directory_move(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
-  /// Puts one of these two handles in place. (parent, name) is where the directory is now.
-  /// cost  2 syscalls
-  Result<Void> end_directory_move(const Gfid& gfid, const Gfid& parent, std::string_view name,
-                                  bool has_moved) const;
+  /// Replaces the old handle by the new one, after the rename. cost  1 syscall
+  Result<Void> end_directory_move(const Gfid& gfid, const Gfid& parent,
+                                  std::string_view name) const;
+  /// Removes the new handle, after the rename has failed. cost  1 syscall
+  void cancel_directory_move(const Gfid& gfid) const;
   /// Also succeeds if there was no handle. Removes the object's checksums too. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
   /// Removes the file's handle, and then calls `remove_name`, which returns as a system call does.
@@ -301,6 +308,7 @@ class Brick {
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
   std::unique_ptr<Checksums> checksums_;
   std::unique_ptr<Salvage> salvage_;
+  std::unique_ptr<NameChanges> name_changes_;
 };
 
 /// Removes everything below `name` in `dirfd` and, if `also_itself`, that directory too. Calls

@@ -9,6 +9,7 @@
 #include "protocol/disperse_keys.h"
 #include "protocol/quota/saved_count.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/backend/name_changes.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -63,6 +64,8 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   brick->begin_cache_epoch(log);
   TRY_VOID(brick->open_checksums(log));
   TRY_VOID(brick->own_root());
+  brick->name_changes_ = std::make_unique<NameChanges>(*brick, log);
+  brick->name_changes_->recover(brick->config_);
   if (const Errno opened = brick->changes_->open(brick->private_dir()); opened != Errno::ok)
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +

@@ -142,30 +142,26 @@ Errno Brick::begin_directory_move(const Gfid& gfid, const Gfid& parent,
                                   std::string_view name) const {
   const std::string text = directory_handle_text(parent, name);
   if (text.size() >= handle_text_max) return Errno::nametoolong;
-  const std::string next = gfid.text() + ".next", previous = gfid.text() + ".previous";
+  const std::string next = gfid.text() + ".next";
   const auto create = [&] { return ::symlinkat(text.c_str(), unlink_dir(), next.c_str()) == 0; };
   if (!create() && (errno != EEXIST || ::unlinkat(unlink_dir(), next.c_str(), 0) != 0 || !create()))
     return last_errno();
-  if (::renameat(first_level(gfid), HandleName(gfid).c_str(), unlink_dir(), previous.c_str()) ==
-          0 ||
-      errno == ENOENT)
-    return Errno::ok;
-  const Errno code = last_errno();
-  ::unlinkat(unlink_dir(), next.c_str(), 0);  // the next start removes leftovers
-  return code;
+  return Errno::ok;
 }
 
-Result<Void> Brick::end_directory_move(const Gfid& gfid, const Gfid& parent, std::string_view name,
-                                       bool has_moved) const {
-  std::string wanted = gfid.text() + ".next", other = gfid.text() + ".previous";
-  if (!has_moved) std::swap(wanted, other);
-  ::unlinkat(unlink_dir(), other.c_str(), 0);  // the next start removes leftovers
-  if (::renameat(unlink_dir(), wanted.c_str(), first_level(gfid), HandleName(gfid).c_str()) == 0) {
+void Brick::cancel_directory_move(const Gfid& gfid) const {
+  ::unlinkat(unlink_dir(), (gfid.text() + ".next").c_str(), 0);  // the next start removes leftovers
+}
+
+Result<Void> Brick::end_directory_move(const Gfid& gfid, const Gfid& parent,
+                                       std::string_view name) const {
+  const std::string next = gfid.text() + ".next";
+  if (::renameat(unlink_dir(), next.c_str(), first_level(gfid), HandleName(gfid).c_str()) == 0) {
     directory_changes_.record_change();
     return Void{};
   }
   // The directory may have had no handle, and then its second-level directory may be missing too.
-  ::unlinkat(unlink_dir(), wanted.c_str(), 0);
+  cancel_directory_move(gfid);
   return link_directory_handle(gfid, parent, name);
 }
 

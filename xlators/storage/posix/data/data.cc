@@ -95,10 +95,14 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
     return Void{};
   };
   auto read_rest = [&]() -> Result<Void> {
-    ssize_t got = read_fully(target.fd(), buffer.data() + done, size - done, op.offset + done);
+    ssize_t got =
+        target.data().read_unverified({buffer.data() + done, size - done}, op.offset + done);
     if (needs_page_cache(got, target, op.flag)) {
       const Descriptor buffered = reopen_buffered(target);
-      got = buffered ? read_fully(buffered.get(), buffer.data(), size, op.offset) : -errno;
+      if (!buffered) return fail(last_errno(), name());
+      const Node node = Node::of_fd(buffered.get());
+      got =
+          DataFile(*brick_, target.gfid(), node).read_unverified({buffer.data(), size}, op.offset);
     }
     if (got < 0) return fail(static_cast<Errno>(-got), name());
     done += static_cast<std::size_t>(got);

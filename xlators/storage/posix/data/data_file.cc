@@ -148,8 +148,14 @@ Result<std::shared_ptr<FileChecksums>> DataFile::checksums() const {
 
 // --- Reading ------------------------------------------------------------------------------------
 
-ssize_t DataFile::read(std::span<std::byte> buffer, std::uint64_t offset) const {
+ssize_t DataFile::read_unverified(std::span<std::byte> buffer, std::uint64_t offset) const {
   const ssize_t got = read_fully(fd(), buffer.data(), buffer.size(), offset);
+  if (got == -EIO || got == -EBADMSG || got == -EUCLEAN) brick_.on_disk_failure(gfid_, false);
+  return got;
+}
+
+ssize_t DataFile::read(std::span<std::byte> buffer, std::uint64_t offset) const {
+  const ssize_t got = read_unverified(buffer, offset);
   return got < 0 ? got : verify(buffer, static_cast<std::size_t>(got), offset);
 }
 
@@ -173,7 +179,7 @@ ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint
   };
   if (const auto bad = compare(); bad && bad->empty()) return static_cast<ssize_t>(got);
   const FileChecksums::Lock lock(**file, Blocks::of_bytes(offset, buffer.size()));
-  const ssize_t again = read_fully(fd(), buffer.data(), buffer.size(), offset);
+  const ssize_t again = read_unverified(buffer, offset);
   if (again <= 0) return again;
   got = static_cast<std::size_t>(again);
   const auto bad = compare();
@@ -361,6 +367,7 @@ void DataFile::start_write_back(const std::function<void(Errno)>& on_failure) co
 }
 
 void DataFile::drop_unwritten(Errno error) const {
+  brick_.on_disk_failure(gfid_, true);
   // The lock keeps the scrubber from computing new checksums until the cached pages are gone.
   std::shared_ptr<FileChecksums> file;
   std::optional<FileChecksums::Lock> whole;

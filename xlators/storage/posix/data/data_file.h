@@ -1,5 +1,5 @@
 // DataFile: the one way to read and change the data of a file on the brick. It keeps and verifies
-// the block checksums (docs/internals/checksums.md).
+// the block checksums (docs/internals/checksums.md), and reports each failed read and sync.
 #pragma once
 
 #include <sys/uio.h>
@@ -37,6 +37,8 @@ class DataFile {
 
   /// As read_fully(). A block that does not match its checksum gives EIO.
   ssize_t read(std::span<std::byte> buffer, std::uint64_t offset) const;
+  /// As read_fully(), for a caller that calls verify() itself.
+  ssize_t read_unverified(std::span<std::byte> buffer, std::uint64_t offset) const;
   /// Verifies the `got` bytes that the caller has read into `buffer`, and returns as read(). If a
   /// change was in progress, it reads again.
   /// cost  1 syscall beyond the first 32 KiB, and 1 for each block that is read in part

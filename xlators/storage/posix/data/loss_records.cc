@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "core/files.h"
+#include "protocol/brick/own_damage.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -111,7 +112,11 @@ Result<Void> Posix::load_losses() {
           if (struct stat st{}; brick_->handle(*gfid).stat(st) == Errno::ok) ino = st.st_ino;
           return read_file(fmt::format("{}/{}", directory, name));
         }));
-    if (writeback_errors_.restore(*gfid, text, ino)) continue;
+    if (writeback_errors_.restore(*gfid, text, ino)) {
+      if (writeback_errors_.loss_of(*gfid) != 0)
+        notify_parents(own_damage::event(*gfid, own_damage::Kind::failed_sync));
+      continue;
+    }
     const Errno removed = offload([&] { return store_record(*brick_, *gfid, {}); });
     if (removed != Errno::ok)
       log_.warning("cannot remove {}/{}: {}", directory, name, describe(removed));

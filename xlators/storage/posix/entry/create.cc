@@ -124,8 +124,11 @@ Result<Void> initialize_object(const Creation& creation, const Node& node, std::
       optional("trusted.pgfid", add_to_pgfid(node, creation.parent, 1));
     if (creation.settings.options.gfid2path) {
       const Gfid2Path reference = gfid2path(creation.parent, creation.name);
-      optional(reference.key.c_str(),
-               node.set_xattr(reference.key.c_str(), reference.value, XATTR_CREATE));
+      Errno recorded = node.set_xattr(reference.key.c_str(), reference.value, XATTR_CREATE);
+      if (recorded == Errno::nospc)
+        recorded = add_gfid2path(creation.brick, node, creation.parent, creation.name);
+      if (is_storage_error(recorded)) return creation.brick.fail(recorded);
+      optional(reference.key.c_str(), recorded);
     }
   }
   TRY_VOID(set_requested_xattrs(creation, node, XATTR_CREATE));
@@ -182,6 +185,8 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, op.loc.name, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
+    const auto change =
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     file = Descriptor(::openat(parent.fd(), op.loc.name.c_str(), open_flags, mode));
     if (!file) return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, 0, log_);
@@ -247,6 +252,8 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
     const Ownership owner = ownership_below(parent.before(), call);
     const std::uint32_t mode = settings.directory_mode(masked(op.mode, op.umask)) |
                                (owner.has_setgid ? std::uint32_t{S_ISGID} : 0u);
+    const auto change =
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     if (::mkdirat(parent.fd(), op.loc.name.c_str(), mode) != 0) return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, AT_REMOVEDIR, log_);
     opened = std::make_shared<const Descriptor>(::openat(
@@ -296,6 +303,8 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
     const SpecialFile link{.mode = S_IFLNK | 0777,
                            .owner = ownership_below(parent.before(), call),
                            .target = op.linkname.c_str()};
+    const auto change =
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     if (const Result<Void> named = create_special(creation, parent.fd(), link, made.object); !named)
       return fail(named.error().code, name(), named.error().detail);
     UndoName undo(parent.fd(), op.loc.name, 0, log_);

@@ -1,9 +1,11 @@
-// Steps that the fops on directory entries have in common.
+// Steps that the fops on directory entries have in common. Each fop that changes a name holds a
+// NameChange, whose system calls come on top of the cost that the fop states.
 #pragma once
 
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "xlators/storage/posix/backend/name_changes.h"
 #include "xlators/storage/posix/posix.h"
 
 /// Any thread.

@@ -40,6 +40,25 @@ Errno make_replacing(const Brick& brick, int dirfd, const std::string& name, con
   return make();
 }
 
+/// Records a further name of an existing file. After an error the caller removes the name, which it
+/// cannot do for a relinked file.
+Result<Void> add_back_refs(const Creation& link, const Node& node, Object& object, bool has_path,
+                           bool is_relinked) {
+  if (link.settings.options.gfid2path && has_path) {
+    const Errno recorded = add_gfid2path(link.brick, node, link.parent, link.name);
+    if (recorded != Errno::ok && !is_relinked)
+      return link.brick.fail(recorded, "cannot record the new link in trusted.gfid2path");
+    if (recorded != Errno::ok)
+      link.log.warning("cannot record the name of <gfid:{}> in trusted.gfid2path: {}",
+                       link.gfid.text(), describe(recorded));
+  }
+  if (link.settings.options.update_link_count_parent) {
+    std::lock_guard lock(object.update);
+    add_to_pgfid(node, link.parent, 1);  // lookup repairs a missing count
+  }
+  return Void{};
+}
+
 }  // namespace
 
 /// cost  a regular file: as create, and a close; others: 9 syscalls
@@ -88,6 +107,8 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
                                  O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode));
       return file ? Errno::ok : last_errno();
     };
+    const auto change =
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     const Errno outcome = make_replacing(*brick_, parent.fd(), name_below, op.xdata, make);
     if (outcome != Errno::ok) return fail(outcome, name());
     UndoName undo(parent.fd(), name_below, 0, log_);
@@ -100,12 +121,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
       if (file) TRY_VOID(initialize_object(creation, node, type | mode, owner, made.object));
       TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     } else {
-      if (settings.options.gfid2path)
-        add_gfid2path(*brick_, node, parent.gfid(), name_below);  // a hint: may be missing
-      if (settings.options.update_link_count_parent) {
-        std::lock_guard lock(made.object.update);
-        add_to_pgfid(node, parent.gfid(), 1);  // lookup repairs a missing count
-      }
+      TRY_VOID(add_back_refs(creation, node, made.object, true, is_relinked));
       if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
     }
     undo.keep();
@@ -139,6 +155,7 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, op.to.name, op.xdata, name()));
     const Gfid gfid = file.gfid();
+    const NameChange change(*brick_, {{gfid, parent.gfid(), op.to.name}});
     if (call.pid == pids::self_heal) {
       const Result<Void> named = brick_->relink(gfid, parent.fd(), op.to.name);
       is_relinked = named.has_value();
@@ -159,15 +176,9 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
         });
     if (outcome != Errno::ok) return fail(outcome, name());
     UndoName undo(parent.fd(), op.to.name, 0, log_);
-    if (settings.options.update_link_count_parent) {
-      std::lock_guard lock(file.object().update);
-      add_to_pgfid(file.node(), parent.gfid(), 1);  // lookup repairs a missing count
-    }
-    if (settings.options.gfid2path && user_links + 1 <= gfid2path_links_max) {
-      const Errno recorded = add_gfid2path(*brick_, file.node(), parent.gfid(), op.to.name);
-      if (recorded != Errno::ok && recorded != Errno::nospc)
-        return fail(recorded, name(), "cannot record the new link in trusted.gfid2path");
-    }
+    const Creation link{*brick_, settings, log_, call, op.xdata, gfid, parent.gfid(), op.to.name};
+    TRY_VOID(add_back_refs(link, file.node(), file.object(), user_links < gfid2path_links_max,
+                           is_relinked));
     undo.keep();
     TRY(reply.stat, file.iatt_after(call));
     TRY(reply.postparent, parent.parent_after(call));

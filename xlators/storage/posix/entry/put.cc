@@ -193,6 +193,7 @@ Result<Put::Reply> Posix::put_atomically(Call& call, Put& op) {
     TRY_VOID(store_put_times(creation, node, call, attributes, made.object));
     TRY_VOID(
         enforce_rights(creation, node, owner, sets_mode ? std::optional(mode) : std::nullopt, st));
+    const NameChange change(*brick_, {{gfid, parent.gfid(), op.loc.name}});
     TRY_VOID(file.link(op.loc.name));
     UndoName undo(parent.fd(), op.loc.name, 0, log_);
     TRY_VOID(brick_->link_handle(parent.fd(), op.loc.name.c_str(), gfid, st.st_dev, st.st_ino));

@@ -126,8 +126,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     Iatt before = attributes_of(victim.st, victim.gfid);
     if (victim.object && settings.options.ctime) victim.object->times.show_in(node, before);
     const bool has_handle = victim.object && !S_ISDIR(victim.st.st_mode);
-    if (has_handle && victim.is_linked_elsewhere())
-      remove_back_refs(settings, node, *victim.object, parent.gfid(), op.loc.name);
+    const NameChange change(*brick_, {{victim.gfid, parent.gfid(), op.loc.name}});
     const auto remove_name = [&] { return ::unlinkat(parent.fd(), op.loc.name.c_str(), 0); };
     if (has_handle && !victim.is_linked_elsewhere()) {
       const LastName file{Node::of_name(parent.fd(), op.loc.name), victim.gfid, victim.st,
@@ -142,6 +141,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     if (after.nlink > 0) --after.nlink;
     if (victim.is_linked_elsewhere() && victim.object) {
       const Node handle = brick_->handle(victim.gfid);
+      remove_back_refs(settings, handle, *victim.object, parent.gfid(), op.loc.name);
       // The name is gone, so a failure here only leaves the attributes from before in the reply.
       if (struct stat now; handle.stat(now) == Errno::ok) after = attributes_of(now, victim.gfid);
       const std::uint32_t flags = call.time_flags & time_flags::ctime;
@@ -204,6 +204,7 @@ Result<Rmdir::Reply> Posix::serve(Call& call, Rmdir& op) {
   const InodePtr inode = gfid.is_null() ? InodePtr{} : inodes().intern(gfid, st.st_mode);
   LastNameRemoval removal(*this, inode ? &object_of(*inode) : nullptr);
   auto act = [&]() -> Result<Void> {
+    const NameChange change(*brick_, {{gfid, parent.gfid(), op.loc.name}});
     // The landfill may still hold an earlier directory with this gfid.
     const std::string landfill_name =
         gfid.text() + (is_recursive ? "-" + std::to_string(st.st_ino) : std::string());

@@ -103,13 +103,14 @@ struct RenamePlan {
 /// Adds the back reference to the new name before that name exists. A crash in between then leaves
 /// a surplus reference, which gfid_to_path detects, and never a file without one.
 /// cost  1 syscall
-void add_new_back_ref(const RenamePlan& plan) {
-  if (!plan.object || plan.source.is_dir() || !plan.settings.options.gfid2path) return;
+Errno add_new_back_ref(const RenamePlan& plan) {
+  if (!plan.object || plan.source.is_dir() || !plan.settings.options.gfid2path) return Errno::ok;
   const Errno recorded = add_gfid2path(plan.brick, plan.brick.handle(plan.source.gfid),
                                        plan.to_parent, plan.op.to.name);
-  if (recorded != Errno::ok && recorded != Errno::nospc)
-    plan.log.warning("cannot record the new name of <gfid:{}> in trusted.gfid2path: {}",
-                     plan.source.gfid.text(), describe(recorded));
+  if (recorded == Errno::ok || is_storage_error(recorded)) return recorded;
+  plan.log.warning("cannot record the new name of <gfid:{}> in trusted.gfid2path: {}",
+                   plan.source.gfid.text(), describe(recorded));
+  return Errno::ok;
 }
 
 /// Removes the back reference to a name that the file does not have.
@@ -154,8 +155,8 @@ Errno replace_on_backend(const RenamePlan& plan) {
   return plan.brick.remove_last_name(file, plan.log, move);
 }
 
-Errno rename_on_backend(RenamePlan& plan) {
-  // A crash must not leave a handle that leads to a name which may become another directory.
+Errno rename_on_backend(const RenamePlan& plan) {
+  if (const Errno recorded = add_new_back_ref(plan); recorded != Errno::ok) return recorded;
   if (plan.moves_directory())
     if (const Errno begun =
             plan.brick.begin_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name);
@@ -168,19 +169,11 @@ Errno rename_on_backend(RenamePlan& plan) {
     return add_to_pgfid(plan.brick.handle(plan.source.gfid), plan.from_parent, difference);
   };
   const bool is_counted = counts && count(-1) == Errno::ok;
-  add_new_back_ref(plan);
   const Errno code = replace_on_backend(plan);
   if (code == Errno::ok) return code;
   if (is_counted) count(1);  // if this fails too, lookup repairs the count
   remove_back_ref(plan, plan.to_parent, plan.op.to.name);
-  if (plan.moves_directory()) {
-    Result<Void> restored =
-        plan.brick.end_directory_move(plan.source.gfid, plan.from_parent, plan.op.from.name, false);
-    plan.has_lost_handle = !restored;
-    if (!restored)
-      plan.log.error("cannot restore the handle of {}: {}; the next lookup by name recreates it",
-                     describe(plan.op.from), describe(restored.error()));
-  }
+  if (plan.moves_directory()) plan.brick.cancel_directory_move(plan.source.gfid);
   return code;
 }
 
@@ -189,13 +182,16 @@ Result<struct stat> execute_rename(RenamePlan& plan, std::string_view origin) {
   const bool is_same_file = plan.victim.exists && plan.victim.st.st_ino == plan.source.st.st_ino &&
                             plan.victim.st.st_dev == plan.source.st.st_dev;
   if (is_same_file) return plan.source.st;  // rename(2) leaves both names
+  const NameChange change(plan.brick, {{plan.source.gfid, plan.to_parent, plan.op.to.name},
+                                       {plan.source.gfid, plan.from_parent, plan.op.from.name},
+                                       {plan.victim.gfid, plan.to_parent, plan.op.to.name}});
   if (const Errno moved = rename_on_backend(plan); moved != Errno::ok) return fail(moved, origin);
   count_in_new_parent(plan);
   remove_back_ref(plan, plan.from_parent, plan.op.from.name);
   forget_victim(plan);
   if (plan.moves_directory()) {
     Result<Void> linked =
-        plan.brick.end_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name, true);
+        plan.brick.end_directory_move(plan.source.gfid, plan.to_parent, plan.op.to.name);
     plan.has_lost_handle = !linked;
     if (!linked)
       plan.log.error("cannot create the handle of {}: {}; the next lookup by name creates it",

@@ -95,6 +95,20 @@ Errno check_xattr_room(const Brick& brick, const Node& node, std::string_view na
   return total <= limit - std::min(xattr_reserve_bytes, limit / 2) ? Errno::ok : Errno::nospc;
 }
 
+bool exceeds_xattr_block(const Brick& brick, const Node& node, std::string_view name,
+                         std::size_t value_bytes) {
+  constexpr std::size_t block_overhead_bytes = 36;
+  const std::size_t limit = brick.xattr_limit();
+  if (limit == 0) return false;
+  const Result<std::vector<std::string>> present = node.list_xattrs();
+  if (!present) return false;  // the caller reports its ENOSPC
+  std::size_t total = block_overhead_bytes + room_taken(name, value_bytes, limit);
+  for (const std::string& other : *present)
+    if (const ssize_t bytes = node.get_xattr(other.c_str(), nullptr, 0); bytes >= 0)
+      total += room_taken(other, static_cast<std::size_t>(bytes), limit);
+  return total > limit;
+}
+
 bool make_xattr_room(const Node& node, std::string_view name) {
   if (class_of(name) == XattrClass::optional) return false;
   if (xattr_limit_of(node.is_open() ? node.fd() : node.dirfd()) == 0) return false;

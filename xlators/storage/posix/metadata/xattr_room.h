@@ -24,6 +24,11 @@ Errno check_xattr_name_room(const Node& node, std::string_view name);
 Errno check_xattr_room(const Brick& brick, const Node& node, std::string_view name,
                        std::size_t value_bytes);
 
+/// Whether ext4's limit for one object explains an ENOSPC for this new xattr, because the required
+/// xattrs have outgrown their reserve. cost  on ext4, 1 syscall and 1 for each xattr
+bool exceeds_xattr_block(const Brick& brick, const Node& node, std::string_view name,
+                         std::size_t value_bytes);
+
 /// After setting the xattr `name` has failed with ENOSPC: removes one optional xattr if that can
 /// help. Returns true if the caller should retry.
 bool make_xattr_room(const Node& node, std::string_view name);

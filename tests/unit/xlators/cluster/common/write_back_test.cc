@@ -1,7 +1,8 @@
-// Replicas and fragments on disks whose write-back fails. This program replaces fsync and fdatasync,
-// so the failure lies below storage/posix.
+// Replicas and fragments on disks whose write-back or reads fail. This program replaces those system
+// calls, so the failure lies below storage/posix.
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -13,6 +14,7 @@
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/whole_commit.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace {
@@ -23,6 +25,8 @@ std::map<ino_t, std::string> failing_files;
 std::set<int> unreported;
 /// Is called once, at the next failure.
 std::function<void()> on_failure;
+/// The inode number of a file that cannot be read until it has been synced, or 0.
+ino_t unreadable_file = 0;
 
 ino_t inode_number(int fd) {
   struct stat st{};
@@ -31,6 +35,7 @@ ino_t inode_number(int fd) {
 
 /// A failure leaves a file that has zeros for data.
 int sync_or_fail(int fd) {
+  if (inode_number(fd) == unreadable_file) unreadable_file = 0;
   if (const auto file = failing_files.extract(inode_number(fd))) {
     const std::uintmax_t size = std::filesystem::file_size(file.mapped());
     std::ofstream(file.mapped()) << std::string(size, '\0');
@@ -47,6 +52,17 @@ int sync_or_fail(int fd) {
 }  // namespace
 
 extern "C" {
+[[gnu::visibility("default")]] ssize_t pread64(int fd, void* buf, size_t nbytes, off64_t offset) {
+  if (unreadable_file == 0 || inode_number(fd) != unreadable_file)
+    return ::syscall(SYS_pread64, fd, buf, nbytes, offset);
+  errno = EIO;
+  return -1;
+}
+/// Nothing counts as cached, so that the brick uses pread.
+[[gnu::visibility("default")]] ssize_t preadv64v2(int, const iovec*, int, off64_t, int) {
+  errno = EAGAIN;
+  return -1;
+}
 [[gnu::visibility("default")]] int fsync(int fd) { return sync_or_fail(fd); }
 [[gnu::visibility("default")]] int fdatasync(int fildes) { return sync_or_fail(fildes); }
 [[gnu::visibility("default")]] int close(int fd) {
@@ -173,6 +189,49 @@ TEST_F(WriteBackTest, ADamagedCopyIsHealedThoughNoClientUsesTheFileAgain) {
       settle();
       scene.lose_writes_on(0, pid);
       scene.heal();
+      scene.group.stop(1);
+      settle();
+      EXPECT_TRUE(scene.is_read_right());
+    });
+}
+
+TEST_F(WriteBackTest, ABrickListsAReplicaThatItCannotRead) {
+  with({.bricks = 2}, [](WriteBackScene& scene) {
+    scene.append();
+    settle();
+    struct stat st{};
+    ASSERT_EQ(::stat((scene.group.path(0) + "/f").c_str(), &st), 0);
+    unreadable_file = st.st_ino;
+    Call call;
+    Read read{.fd = Fd::anonymous(scene.other_fd->inode(), O_RDWR), .size = 1};
+    Xlator& first = SimGroup::gate(*scene.other_graph, 0);
+    EXPECT_FALSE(first.fop(call, read));
+    scene.heal();
+    EXPECT_EQ(std::exchange(unreadable_file, 0), 0U);
+    EXPECT_TRUE(index_of(scene.group.path(0)).empty());
+  });
+}
+
+TEST_F(WriteBackTest, ABrickListsAReplicaWhoseSynchronousWriteHasFailed) {
+  for (const bool restarts : {false, true})
+    with({.bricks = 2}, [restarts](WriteBackScene& scene) {
+      scene.append();
+      scene.heal();
+      scene.fail_next_sync_on(0);
+      Call call;
+      Write write{.fd = Fd::anonymous(scene.other_fd->inode(), O_RDWR | O_SYNC),
+                  .data = Payload(IoBuf::copy_of("a"))};
+      write.flag = O_SYNC;
+      Xlator& first = SimGroup::gate(*scene.other_graph, 0);
+      EXPECT_FALSE(first.fop(call, write));
+      settle();
+      EXPECT_FALSE(index_of(scene.group.path(0)).empty());
+      if (restarts) scene.restart(0);
+      Xattrop post_op{.loc = Loc::of(scene.other_fd->inode())};
+      post_op.dict.set_bytes(DictKey("trusted.afr.vol-client-1"), std::string(12, '\0'));
+      EXPECT_TRUE(first.fop(call, post_op));
+      scene.heal();
+      EXPECT_TRUE(index_of(scene.group.path(0)).empty());
       scene.group.stop(1);
       settle();
       EXPECT_TRUE(scene.is_read_right());

@@ -4,6 +4,8 @@
 #include <fstream>
 
 #include "tests/unit/xlators/storage/posix/posix_test.h"
+#include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/backend/name_changes.h"
 #include "xlators/storage/posix/fragments/change_records.h"
 
 namespace ashlar::posix {
@@ -117,6 +119,42 @@ TEST_F(PosixCrashTest, ARenameOfADirectoryIsFinishedByTheNextLookup) {
     lookup(root(), "b");
     EXPECT_TRUE(lookup(graph->inodes().intern(gfid), "f").stat.is_regular());
   });
+}
+
+TEST_F(PosixCrashTest, AStartCompletesTheListedChangesOfNames) {
+  options["update-link-count-parent"] = "on";
+  Gfid outer, file;
+  serve([&] {
+    const InodePtr directory = mkdir(root(), "a");
+    outer = directory->gfid();
+    file = create(directory, "f")->gfid();
+  });
+  const std::string record = path(".glusterfs/indices/name-changes");
+  std::ofstream(path("foreign")).close();
+  {
+    const Log log("test");
+    const auto opened = Brick::open({.directory = brick, .now_s = [] { return 0; }}, log).value();
+    const auto creation = [&](const char* name) {
+      return NameChange::of_creation(*opened, opened->root(),
+                                     {Gfid::reserved(100), Gfid::root(), name});
+    };
+    const NameChange link(*opened, {{file, outer, "g"}});
+    const NameChange move(*opened, {{outer, Gfid::root(), "b"}, {outer, Gfid::root(), "a"}});
+    const NameChange unfinished = creation("new"), refused = creation("foreign"),
+                     outdated = creation("data");
+    std::filesystem::copy_file(record, record + ".saved");
+  }
+  std::filesystem::rename(record + ".saved", record);
+  std::filesystem::create_hard_link(path("a/f"), path("a/g"));
+  std::filesystem::rename(path("a"), path("b"));
+  std::ofstream(path("new")).close();
+  std::ofstream(path("data")) << "text";
+  serve([] {});
+  EXPECT_EQ(link_text(handle(outer)), directory_handle_text(Gfid::root(), "b"));
+  EXPECT_EQ(xattr(handle(file), gfid2path(outer, "g").key), gfid2path(outer, "g").value);
+  EXPECT_EQ(xattr(handle(file), pgfid_key(outer)), std::string({0, 0, 0, 2}));
+  EXPECT_FALSE(exists(path("new")));
+  EXPECT_TRUE(exists(path("foreign")) && exists(path("data")));
 }
 
 TEST_F(PosixCrashTest, ARemovedDirectoryMayBeMadeAgain) {
