@@ -35,8 +35,7 @@ class Check {
   explicit Check(Cluster& cluster) : cluster_(cluster), shape_(cluster.shape()) {
     for (const std::size_t brick : cluster_.volume().bricks()) {
       bricks_[brick] = copies_on(cluster_.path(brick));
-      if (shape_.has_disk_faults() || shape_.dies_within_fops)
-        drop_surplus_back_references(bricks_[brick]);
+      if (shape_.has_disk_faults()) drop_surplus_back_references(bricks_[brick]);
     }
   }
 
