@@ -1,5 +1,6 @@
 // Doctor checks of local bricks: processes, directories, xattr support and pending heals.
 #include <fmt/format.h>
+#include <sys/xattr.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -11,6 +12,7 @@
 #include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"
+#include "protocol/check/lost_found.h"
 #include "protocol/cluster/stray_objects.h"
 
 namespace ashlar::glusterd {
@@ -57,7 +59,39 @@ void report_down(Services& services, const Volume& volume, const Brick& brick, b
                        : "Solve the problem with its directory before you start it");
 }
 
+/// Whether the brick has a file that a repair has put into the volume's /lost+found. Linkto files
+/// and what e2fsck has put there lack the label. Blocks.
+Result<bool> has_found_files(const Brick& brick) {
+  const std::string directory = fmt::format("{}/{}/", brick.path, fsck::lost_found_name);
+  const Result<std::vector<std::string>> names = list_directory(directory);
+  if (!names && names.error() == Errno::notdir) return false;
+  if (!names) return std::unexpected(names.error());
+  const std::string label(fsck::found_as_xattr.text);
+  for (const std::string& name : *names) {
+    if (::lgetxattr((directory + name).c_str(), label.c_str(), nullptr, 0) >= 0) return true;
+    if (const Errno code = last_errno(); code != Errno::nodata && code != Errno::noent)
+      return fail(code);
+  }
+  return false;
+}
+
+void check_lost_found(const Brick& brick, Findings& findings) {
+  const Result<bool> has_files = offload([&] { return has_found_files(brick); });
+  if (has_files && !*has_files) return;
+  findings.warning(
+      coded("files-set-aside"),
+      has_files ? fmt::format("a repair has moved files of brick {} to the volume's /lost+found, "
+                              "which may have the only copy of their data",
+                              brick_name(brick))
+                : fmt::format("cannot examine /lost+found on brick {}: {}", brick_name(brick),
+                              describe(has_files.error())),
+      fmt::format("On a mount, 'getfattr -n {} lost+found/*' shows where each file came from. "
+                  "Move back what you need, and delete the rest",
+                  fsck::found_as_xattr.text));
+}
+
 void check_set_aside(const Brick& brick, Findings& findings) {
+  check_lost_found(brick, findings);
   const std::string directory = brick.path + "/.glusterfs/" + strays::directory;
   const Result<std::vector<std::string>> ids = offload([&] { return list_directory(directory); });
   if (ids && ids->empty()) return;

@@ -14,6 +14,7 @@ from pathlib import Path
 from lib import kinds, quota, rebalance, recycle, s3, trees
 from lib.case import quick, timeout
 from lib.disks import SHARDS, DiskVolume
+from lib.pool_faults import health
 from lib.shell import is_alive, wait_for
 from lib.volume import Volume
 from lib.volume_check import SIZES, Bricks, assert_clean, check, gfid_of, handle, listed
@@ -342,6 +343,22 @@ def with_nameless_file(box, options=()):
     gfid = gfid_of(volume.brick / "file")
     (volume.brick / "file").unlink()
     return volume, gfid
+
+
+def test_health_reports_what_a_repair_has_put_into_lost_and_found(box):
+    volume, gfid = with_nameless_file(box)
+    node = volume.node
+    (volume.brick / "lost+found").mkdir(0o700)  # as mkfs.ext4 does
+    assert "lost+found" not in node.gluster("doctor", check=False).stdout
+    time.sleep(1.1)  # a younger object without a gfid counts as being created
+    node.gluster("volume", "check", "vol", "repair", "min-age", "0")
+    wait_for("the report", lambda: "files-set-aside" in str(health(node)[1]), poll_s=1)
+    assert "trusted.ashlar.found-as lost+found/*" in str(health(node)[1])
+    assert "lost+found" in node.gluster("doctor", check=False).stdout
+    (volume.brick / "lost+found/#12").write_text("from e2fsck")
+    mount = node.mount(node, "vol")
+    (mount / "lost+found" / gfid).rename(mount / "restored")
+    wait_for("its end", lambda: "lost+found" not in str(health(node)[1]), poll_s=1)
 
 
 @quick
