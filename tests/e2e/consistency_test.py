@@ -11,6 +11,7 @@ import shutil
 import signal
 import struct
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -439,7 +440,6 @@ def a_lock_makes_the_kernel_adopt_the_new_size(box, kind):
 
 
 def test_a_lock_keeps_the_last_byte_that_a_mapping_has_changed(box):
-    """The mount passes a new size to the kernel together with the file's last byte."""
     volume = _volume(box, "single")
     here, there = _mount(volume), _mount(volume)
     _write(there / "file", b"old")
@@ -451,6 +451,41 @@ def test_a_lock_keeps_the_last_byte_that_a_mapping_has_changed(box):
             fcntl.lockf(fd, fcntl.LOCK_EX)
             assert mapping[:] == b"longe!"
     assert (there / "file").read_bytes() == b"longe!"
+
+
+# For each size that it reads, counts in the last byte until the next line arrives, and prints the lost counts.
+COUNT_IN_LAST_BYTE = """
+import mmap, select, sys
+while size := sys.stdin.readline():
+    with open(sys.argv[1], "r+b") as file, mmap.mmap(file.fileno(), int(size)) as mapping:
+        count, lost = mapping[-1], 0
+        print(flush=True)
+        while not select.select([0], [], [], 0)[0]:
+            lost += mapping[-1] != count
+            mapping[-1] = count = (count + 1) % 256
+        sys.stdin.readline()
+        lost += mapping[-1] != count
+    print(lost, flush=True)
+"""
+
+
+def test_a_lock_keeps_the_last_byte_that_a_mapping_changes_meanwhile(box):
+    volume = _volume(box, "single")
+    here, there = _mount(volume), _mount(volume)
+    _write(there / "file", b"x")
+    with _opened(here / "file", os.O_RDWR) as fd, subprocess.Popen(
+            [sys.executable, "-c", COUNT_IN_LAST_BYTE, here / "file"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as counter:
+        def ask(line):
+            print(line, file=counter.stdin, flush=True)
+            return counter.stdout.readline()
+
+        for size in range(2, 200):
+            os.truncate(there / "file", size)
+            ask(size)
+            fcntl.lockf(fd, fcntl.LOCK_EX)
+            assert ask("stop") == "0\n", size
+            fcntl.lockf(fd, fcntl.LOCK_UN)
 
 
 @quick

@@ -16,13 +16,11 @@ namespace {
 /// ENOENT means that the kernel does not have the object cached any more; the other errors mean
 /// that the session is over. Neither leaves stale data behind.
 template <class Body>
-void send_notification(int device, fuse_notify_code code, Body body, std::string_view name = {}) {
+void send_notification(int device, fuse_notify_code code, Body body, iovec tail = {}) {
   fuse_out_header header{};
-  header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + name.size());
+  header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + tail.iov_len);
   header.error = code;
-  const std::array<iovec, 3> segments = {{{&header, sizeof header},
-                                          {&body, sizeof body},
-                                          {const_cast<char*>(name.data()), name.size()}}};
+  const std::array<iovec, 3> segments = {{{&header, sizeof header}, {&body, sizeof body}, tail}};
   ::syscall(SYS_writev, device, segments.data(), segments.size());
 }
 
@@ -35,7 +33,17 @@ void notify_entry(int device, const Invalidator::Item& item, bool only_expires) 
          .name_bytes = static_cast<std::uint32_t>(item.name.size()),
          .flags = only_expires ? 1u : 0u};
   send_notification(device, FUSE_NOTIFY_INVAL_ENTRY, body,
-                    {item.name.c_str(), item.name.size() + 1});
+                    {const_cast<char*>(item.name.c_str()), item.name.size() + 1});
+}
+
+/// Only a notification that stores data raises the kernel's size of a file, but any stored byte
+/// could overwrite a newer one in a shared mapping. The kernel raises the size before it copies the
+/// data (fuse_notify_store in fs/fuse/dev.c), so this one has no buffer, and ends with EFAULT.
+void notify_size(int device, const Invalidator::Item& item) {
+  send_notification(
+      device, FUSE_NOTIFY_STORE,
+      fuse_notify_store_out{.nodeid = item.node, .offset = item.offset, .size = 1, .padding = 0},
+      {.iov_base = nullptr, .iov_len = 1});
 }
 
 void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
@@ -58,11 +66,7 @@ void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
     case What::entry:
       return notify_entry(device, item, false);
     case What::last_byte:
-      return send_notification(
-          device, FUSE_NOTIFY_STORE,
-          fuse_notify_store_out{
-              .nodeid = item.node, .offset = item.offset, .size = 1, .padding = 0},
-          item.name);
+      return notify_size(device, item);
   }
 }
 

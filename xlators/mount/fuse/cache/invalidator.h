@@ -22,7 +22,7 @@ class Invalidator {
     entry,              ///< The name is dropped, and whatever is mounted on it is detached.
     entry_timeout,      ///< The name is looked up again at its next use.
     directory_timeout,  ///< The same for a directory, whose name must never be dropped.
-    last_byte,          ///< The file grows to include the byte `name` at `offset`.
+    last_byte,          ///< The file grows to include the byte at `offset`.
   };
   struct Item {
     std::uint64_t node = 0;  ///< For a name, its directory.

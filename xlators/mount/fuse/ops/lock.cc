@@ -143,29 +143,19 @@ Result<Lk::Reply> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file
 }
 
 /// Makes the kernel adopt the size of a file that has grown. copy_file_range(2), sendfile(2),
-/// splice(2) and page faults use the size that it has, even after an invalidation. The only
-/// notification that raises this size is one that stores data. Suspends; cost 1 round trip
-Result<Void> extend_in_kernel(Request& request, fuse_ino_t id, std::uint64_t size) {
-  constexpr std::uint32_t block_bytes = 4096;  // the descriptor may have O_DIRECT
+/// splice(2) and page faults use the size that it has, even after an invalidation. The size is read
+/// again, because a truncation may have passed while the kernel dropped its pages.
+/// Suspends; cost 1 round trip
+Result<Void> extend_in_kernel(Request& request, fuse_ino_t id, const fuse_file_info& info) {
   Bridge& bridge = request.bridge();
-  const Handle* reader = bridge.find_handle_of(id, O_RDONLY);
-  if (!reader) return Void{};
-  fuse_file_info info{};
-  info.fh = reader->id;
   TRY(FdPtr fd, request.fd(&info));
-  const std::uint64_t start = (size - 1) / block_bytes * block_bytes;
-  // A mapping may have changed the last byte. This makes the kernel write that page first.
-  bridge.invalidator_.at_once({{.node = id, .what = Invalidator::What::data, .offset = start}});
-  Read op{.fd = std::move(fd), .offset = start, .size = block_bytes};
-  Call own{.pid = pids::translator};  // which no mandatory lock or lease delays
-  TRY(const Read::Reply reply, request.graph().top().fop(own, op));
-  if (reply.data.empty()) return Void{};
-  const std::uint64_t last = start + reply.data.size() - 1;
-  // The second item removes the byte again, in case a program has overwritten it meanwhile.
-  bridge.invalidator_.at_once({{.node = id,
-                                .what = Invalidator::What::last_byte,
-                                .name = reply.data.slice(last - start, 1).to_string(),
-                                .offset = last},
+  Fstat op{.fd = std::move(fd)};
+  TRY(const Fstat::Reply now, request.send(op));
+  if (now.stat.size == 0) return Void{};
+  const std::uint64_t last = now.stat.size - 1;
+  // A cached last page has zeros beyond the old size, which must not become part of the file.
+  bridge.invalidator_.at_once({{.node = id, .what = Invalidator::What::data, .offset = last},
+                               {.node = id, .what = Invalidator::What::last_byte, .offset = last},
                                {.node = id, .what = Invalidator::What::data, .offset = last}});
   if (Node* node = bridge.nodes_.find(id)) node->stat.size = std::max(node->stat.size, last + 1);
   return Void{};
@@ -194,7 +184,7 @@ Result<Void> revalidate(Request& request, fuse_ino_t id, const fuse_file_info& i
       (std::exchange(node->may_seem_shorter, false) || now->stat.size > node->stat.size);
   if (node->may_have_pages && !(now && node->pages.are_pages_current())) bridge.drop_pages(id);
   if (needs_size && !now) return std::unexpected(now.error());
-  return is_longer ? extend_in_kernel(request, id, now->stat.size) : Void{};
+  return is_longer ? extend_in_kernel(request, id, info) : Void{};
 }
 
 /// Invalidates what the kernel has cached from before a lock was granted. That is unnecessary if it
