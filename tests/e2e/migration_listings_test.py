@@ -1,8 +1,10 @@
 """A listing has each file exactly once while files migrate, or fails (docs/internals/distribution.md)."""
 
+import ctypes
 import errno
 import itertools
 import os
+import struct
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import classes, kinds, rebalance, s3
@@ -78,6 +80,50 @@ def a_library_listing_through_several_descriptors_survives_remove_brick(box, kin
                 break
             names += part
     assert sorted(name[:4] for name in names) == [".", "..", *(name[:4] for name in NAMES)]
+
+
+def names_in_parts(directory, closes_late):
+    """Lists as the kernel's NFS server does: through a new descriptor for each part, of which it drops the end."""
+    libc, buffer, offset, fds = ctypes.CDLL(None, use_errno=True), ctypes.create_string_buffer(4096), 0, []
+    try:
+        while True:
+            fds.append(os.open(directory, os.O_RDONLY))
+            os.lseek(fds[-1], offset, os.SEEK_SET)
+            size = libc.getdents64(fds[-1], buffer, len(buffer))
+            if size < 0:
+                raise OSError(ctypes.get_errno(), "getdents64")
+            if size == 0:
+                return
+            if len(fds) > closes_late:
+                os.close(fds.pop(0))
+            at = 0
+            while at < size * 3 / 4:
+                _, offset, length = struct.unpack_from("QqH", buffer, at)
+                yield buffer.raw[at + 19:].partition(b"\0")[0].decode()
+                at += length
+    finally:
+        for fd in fds:
+            os.close(fd)
+
+
+@timeout(300)
+def test_a_listing_through_several_descriptors_of_a_mount_is_complete_or_fails(box):
+    volume = Volume.create(box.node(), bricks=2, options=FAST)
+    top = mount(volume)
+    fill(top / "dir")
+    readers = [names_in_parts(mount(volume) / "dir", closes_late) for closes_late in (False, True)]
+    begun = [list(itertools.islice(reader, 750)) for reader in readers]
+    words = ("remove-brick", "vol", volume.brick_name(1))
+    volume.node.gluster("volume", *words, "start")
+    assert int(rebalance.wait_until_done(volume, *words)["files"]) > 100
+    for names, reader in zip(begun, readers):
+        assert sorted(name[:4] for name in [*names, *reader]) == [".", "..", *(name[:4] for name in NAMES)]
+    volume.node.gluster("volume", *words, "stop")
+    reader = names_in_parts(top / "dir", False)
+    next(reader)
+    rebalance.add_brick(volume)
+    volume.wait_for_bricks(top, 3)
+    expect_errno(errno.ESTALE, list, reader)
 
 
 @for_kinds("distribute", "stripe")

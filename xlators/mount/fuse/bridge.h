@@ -29,6 +29,7 @@
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/node_table.h"
 #include "xlators/mount/fuse/ops/listing.h"
+#include "xlators/mount/fuse/ops/listing_handover.h"
 #include "xlators/mount/fuse/receive_buffers.h"
 #include "xlators/mount/fuse/reopener.h"
 #include "xlators/mount/fuse/request_reader.h"
@@ -179,6 +180,7 @@ class Bridge {
   DirectWrites direct_writes_;
   MappedWrites mapped_writes_{*this};
   ImplicitOpens implicit_opens_{*this};
+  ListingHandover listings_{*this};
   bool skips_opens_ = false;  ///< The mount is immutable, and the kernel can open files alone.
   CredentialCache credentials_;
   Invalidator invalidator_;

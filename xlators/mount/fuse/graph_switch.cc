@@ -83,6 +83,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   switched_.notify_all();
   forget_attributes();
   old->wait_unused();
+  listings_.close_fds(from);
   front::keep_failed_changes(from, sync_errors_);  // those of requests that were still in flight
   log_.info("switched to graph {}", next.id());
   return Void{};

@@ -319,6 +319,7 @@ void Bridge::close() {
   recorder_.close();
   retries_.close();
   implicit_opens_.close();
+  listings_.close();
   handles_.clear();
   free_handles_.clear();
   nodes_.clear();

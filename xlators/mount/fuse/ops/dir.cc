@@ -54,25 +54,39 @@ bool serves(const Request& request, const Listing::Batch& batch, std::uint64_t o
          request.bridge().is_unchanged_since(directory, batch.asked);
 }
 
-/// Returns the listing with the entries from `offset`, buffered or newly read. Suspends.
+/// Gives the listing the entries from `offset`, unless it has them buffered. Suspends.
+Result<Void> fill_batch(Request& request, Listing& listing, const FdPtr& fd, std::uint64_t offset,
+                        std::size_t size) {
+  listing.was_read.wait_until([&] { return !listing.is_reading; });
+  if (listing.batch && listing.reads_ahead && offset != 0) {
+    if (serves(request, *listing.batch, offset, fd->gfid())) return Void{};
+    // Stop reading ahead if the batch became outdated, but not if the kernel only seeked.
+    listing.reads_ahead = listing.batch->offset != offset;
+  }
+  if (listing.reads_ahead) size = std::max(size, Listing::bytes_min);
+  listing.batch.reset();
+  TRY(listing.batch, read_batch(listing, request.graph(), request.call(), fd, offset, size));
+  return Void{};
+}
+
+/// Returns the handle's listing, with the entries from `offset`. Suspends.
 Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* info,
                                               std::uint64_t offset, std::size_t size) {
-  TRY(const FdPtr fd, request.fd(info));
+  TRY_VOID(request.fd(info));  // The handle exists, and is not broken.
   Handle& handle = *request.bridge().find_handle(info->fh);
+  if (!handle.listing && offset != 0) request.bridge().listings_.resume(handle, offset);
+  TRY(const FdPtr fd, request.fd(info));
   if (!handle.listing) {
     handle.listing = std::make_shared<Listing>();
     handle.listing->reads_ahead = request.options().attribute_timeout_s > 0;
+    handle.listing->directory = fd->gfid();
   }
   std::shared_ptr<Listing> listing = handle.listing;
-  listing->was_read.wait_until([&] { return !listing->is_reading; });
-  if (listing->batch && listing->reads_ahead && offset != 0) {
-    if (serves(request, *listing->batch, offset, fd->gfid())) return listing;
-    // Stop reading ahead if the batch became outdated, but not if the kernel only seeked.
-    listing->reads_ahead = listing->batch->offset != offset;
-  }
-  if (listing->reads_ahead) size = std::max(size, Listing::bytes_min);
-  listing->batch.reset();
-  TRY(listing->batch, read_batch(*listing, request.graph(), request.call(), fd, offset, size));
+  listing->has_request = true;
+  const Result<Void> filled = fill_batch(request, *listing, fd, offset, size);
+  listing->has_request = false;
+  TRY_VOID(filled);
+  listing->replied_at = request.graph().lane().now();
   return listing;
 }
 
@@ -96,7 +110,10 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
 /// Fills a reply with as many entries as fit. `add` writes one entry if there is room, and returns
 /// the size that it needs.
 template <class Add>
-std::string take_entries(Listing::Batch& batch, std::size_t size, Add add) {
+std::string take_entries(Listing& listing, std::size_t size, Add add) {
+  Listing::Batch& batch = *listing.batch;
+  listing.positions.clear();
+  if (!batch.is_used_up()) listing.positions.push_back(batch.offset);
   std::string space(size, '\0');
   std::size_t used = 0;
   while (!batch.is_used_up()) {
@@ -105,6 +122,7 @@ std::string take_entries(Listing::Batch& batch, std::size_t size, Add add) {
     if (needed > size - used) break;
     used += needed;
     batch.offset = entry.d_off;
+    listing.positions.push_back(entry.d_off);
     ++batch.next;
   }
   space.resize(used);
@@ -116,7 +134,7 @@ Result<Void> readdir(Request& request, fuse_ino_t, std::size_t size, off_t offse
   TRY(const std::shared_ptr<Listing> listing,
       entries_from(request, info, static_cast<std::uint64_t>(offset), size));
   const std::string text =
-      take_entries(*listing->batch, size, [&](const DirEntry& entry, char* room, std::size_t left) {
+      take_entries(*listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
         struct stat attributes{};
         attributes.st_ino = shown_ino(request, entry);
         attributes.st_mode = mode_of(entry);
@@ -151,7 +169,7 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
   NodeTable& nodes = request.bridge().nodes_;
   std::vector<fuse_ino_t> entered;
   const std::string text =
-      take_entries(batch, size, [&](const DirEntry& entry, char* room, std::size_t left) {
+      take_entries(*listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
         const fuse_entry_param plus = plus_of(request, id, entry, batch.asked);
         const std::size_t needed = fuse_add_direntry_plus(
             request.raw(), room, left, entry.name.c_str(), &plus, static_cast<off_t>(entry.d_off));
@@ -182,6 +200,8 @@ Result<Void> fsyncdir(Request& request, fuse_ino_t, int datasync, fuse_file_info
 
 Result<Void> releasedir(Request& request, fuse_ino_t, fuse_file_info* info) {
   request.done();  // first, as for a file
+  if (const Handle* handle = request.bridge().find_handle(info->fh))
+    request.bridge().listings_.keep(*handle);
   request.bridge().drop_handle(info->fh);
   return Void{};
 }

@@ -35,6 +35,14 @@ struct Listing {
   bool reads_ahead = true;
   bool is_reading = false;
   Condition was_read;
+
+  // For ListingHandover.
+  Gfid directory;
+  /// The offset of the kernel's last request and those of the entries in the reply, any of which
+  /// the reader may have stopped at. It is empty once the reader has seen the end.
+  std::vector<std::uint64_t> positions;
+  Nanos replied_at{0};
+  bool has_request = false;  ///< The kernel waits for entries.
 };
 
 }  // namespace ashlar::fuse
