@@ -48,6 +48,7 @@ SLOW_CASES = [
     "ShardTest.NoFailureLosesWhatWasAcknowledged", "ShardTest.ItIsOneFileWhateverOneClientDoes",
     "UnlinkedTest.AFileThatGetsANameAsItsLastOneGoesLeavesNothing",
     *(f"MoveRace.{case}" for case in (
+        "TheFirstCounterIsCountedOnceWhileTheSecondChanges",
         "Write", "WriteBeyondTheEnd", "TwoClients*", "PunchAHoleAndFillAnother", "OpenByNameAndByGfid",
         "OwnerOfAProgram", "*AfterFreshLookups", "ACounterThatWasReadIsCountedOnce", "ConnectionsThatBreakLoseNothing",
         "Locks", "Link", "AnotherMover", "Xattrs", "Read", "Rename", "ModeOwnerAndTimes",

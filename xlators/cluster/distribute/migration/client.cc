@@ -213,7 +213,8 @@ Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, C
 }
 
 /// Whether the file arrived on `child` with the sums that adding `added` gave on the source. The
-/// addition must then not be repeated.
+/// addition must then not be repeated. If it changes the first 64 bits of an xattr, they alone
+/// decide: they hold the size of a sharded file, the only counter that a lock protects.
 /// errors  those of the subvolume: unknown. Suspends; cost 1 round trip
 Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Child child,
                                            const Dict& added, const Dict& sums) {
@@ -221,10 +222,16 @@ Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Ch
   Lookup look{.loc = Loc::of(inode)};
   for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
   TRY(const auto now, unless_gone(at(child, own, look)));
-  return now && std::ranges::all_of(added, [&](const Dict::Entry& counter) {
-           const auto sum = sums.get_bytes(counter.first.text());
-           return sum && sum == now->xdata.get_bytes(counter.first.text());
-         });
+  if (!now) return false;
+  return std::ranges::all_of(added, [&](const Dict::Entry& counter) {
+    constexpr std::size_t first_bytes = sizeof(std::uint64_t);
+    const std::string_view xattr = counter.first.text();
+    const auto sum = sums.get_bytes(xattr), found = now->xdata.get_bytes(xattr);
+    if (!sum || !found) return false;
+    if (added.get_bytes(xattr).value_or("").find_first_not_of('\0') >= first_bytes)
+      return sum == found;
+    return sum->substr(0, first_bytes) == found->substr(0, first_bytes);
+  });
 }
 
 /// Prepares an append for repetition on `child`. The data must not appear twice, so it is written

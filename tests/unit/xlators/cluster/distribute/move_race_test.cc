@@ -453,6 +453,25 @@ TEST_F(MoveRace, ConnectionsThatBreakLoseNothing) {
       });
 }
 
+/// Shard keeps a size and a block count in one xattr, and only the size has a lock.
+TEST_F(MoveRace, TheFirstCounterIsCountedOnceWhileTheSecondChanges) {
+  at_every_moment([&](PathClient& user, File& file, const FdPtr& fd) {
+    const std::string zero(8, '\0'), one = std::string(7, '\0') + '\1';
+    const auto add = [&](const std::string& amounts) {
+      Fxattrop op{.fd = fd, .flags = XattropFlags::add64};
+      op.dict.set_bytes(DictKey("user.counts"), amounts);
+      op.xdata.set_int(counter_keys::was_read, 1);
+      EXPECT_TRUE(user.send(op));
+    };
+    Nursery nursery;
+    nursery.spawn([&] { add(zero + one); });
+    add(one + one);
+    nursery.join();
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(xattr_on(file.target, file.name, "user.counts").substr(0, 8), one);
+  });
+}
+
 TEST_F(MoveRace, ACounterThatWasReadIsCountedOnce) {
   at_every_moment([&](PathClient& user, File& file, const FdPtr& fd) {
     const std::string one("\0\0\0\1", 4);
