@@ -18,6 +18,7 @@ void add_georep_cluster(GraphBuilder& graph) {
   add_distribute(graph, volume.name + "-dht",
                  add_groups(graph, {.transport = default_transport(volume)}, [](VolumeBlock&) {}));
   graph.apply_options();
+  set_generation(graph, volume);
 }
 
 void add_georep_link(GraphBuilder& graph, const GeorepTarget& target) {

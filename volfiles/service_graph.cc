@@ -55,6 +55,7 @@ Volfile rebalance_volfile(const Volume& volume) {
     graph.blocks().back().set("ashlar.class-policy", volume.class_policy);
   add_io_stats(graph, volume.name, {graph.top()}, GraphSide::client);
   graph.apply_options();
+  set_generation(graph, volume);
   return graph.take_finished();
 }
 

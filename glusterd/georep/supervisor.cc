@@ -10,6 +10,7 @@
 #include "glusterd/georep/config.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/cluster/generation.h"
 #include "volfiles/georep_graph.h"
 #include "volfiles/georep_links.h"
 #include "volfiles/option_support.h"
@@ -19,6 +20,17 @@ namespace {
 
 constexpr std::string_view log_level_comment = "# log-level ",
                            port_option = "*-server.listen-port=";
+
+/// Drops the volume's version from each generation. Any change of the volume raises the version,
+/// but only another digest outdates a running process.
+std::string without_versions(std::string volfile) {
+  const std::string option = fmt::format("option {} ", generation::key.text);
+  for (auto at = volfile.find(option); at != std::string::npos; at = volfile.find(option, at)) {
+    at += option.size();
+    volfile.erase(at, volfile.find('-', at) - at);
+  }
+  return volfile;
+}
 
 }  // namespace
 
@@ -79,7 +91,7 @@ ProcessSpec GeorepSupervisor::spec_of(const std::string& name, const std::string
                     .socket = service_socket(settings_.run_directory, pid_file),
                     .log_file = fmt::format("{}/georep-{}.log", settings_.log_directory, name),
                     .identity = {{"-f", path_of(name, ".vol")}}},
-          .revision = volfile,
+          .revision = without_versions(volfile),
           .launch = [this, name, volfile](ServiceProcess& process) {
             return or_refuse(launch(process, name, volfile));
           }};

@@ -299,6 +299,23 @@ def test_renames_and_small_writes_send_little(box):
     assert not list((session.target / ".georep/parked").iterdir())
 
 
+@timeout(240)
+def test_a_worker_restarts_for_new_bricks_but_not_for_each_version_of_the_volume(box):
+    session = Session.between_new_sites(box)
+    session.wait_until_synced()
+    [pid_file] = session.primary.node.file("/run/gluster/georep").glob("*.worker.pid")
+    pid = pid_file.read_text()
+    session.primary.set("performance.quick-read", "off")
+    (session.source / "before").write_text("one brick")
+    session.assert_equal()
+    assert pid_file.read_text() == pid
+    for volume in (session.primary, session.secondary):
+        rebalance.add_brick(volume)
+    (session.source / "after").write_text("two bricks")
+    session.assert_equal()
+    assert pid_file.read_text() != pid
+
+
 @timeout(1200)
 def test_the_primary_changes_its_bricks(box):
     session = Session.between_new_sites(box, {"form": ("replica", "2"), "bricks": 2})

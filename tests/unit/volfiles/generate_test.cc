@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "volfiles/brick_place.h"
+#include "volfiles/georep_graph.h"
 #include "volfiles/recorded.h"
 #include "volfiles/volfile_names.h"
 
@@ -291,6 +292,18 @@ TEST(GeneratedVolfile, ParsesAgainWhateverTheOperatorTyped) {
   EXPECT_EQ(*again->volumes.back().option("auth.addr./bricks/rep3/b1.allow"), "#x");
   // No boolean: counts as the default, which is off.
   EXPECT_EQ(client_volfile(volume, false).find("rep3-io-cache"), nullptr);
+}
+
+TEST(Generation, IsInEveryGraphThatLeadsToBricks) {
+  Volume volume{.name = "v", .type = VolumeType::replicate, .replica = 2};
+  for (const std::uint32_t id : {0U, 1U})
+    volume.bricks.push_back({.host = "h" + std::to_string(id), .path = "/b", .id = id});
+  for (const Volfile& volfile :
+       {client_volfile(volume, false), self_heal_volfile(volume), rebalance_volfile(volume),
+        georep_worker_volfile(volume, {}, {}, 0), georep_receiver_volfile(volume, {})})
+    for (const VolumeBlock& block : volfile.volumes)
+      EXPECT_EQ(block.option("ashlar.generation") != nullptr, block.name.starts_with("v-client-"))
+          << block.name << " below " << volfile.volumes.back().name;
 }
 
 TEST(BrickPlace, IsTheSameInTheVolumeAndInItsClientGraph) {
