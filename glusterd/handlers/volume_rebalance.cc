@@ -12,6 +12,7 @@
 #include "protocol/classes/policy.h"
 #include "protocol/cluster/remaining_files.h"
 #include "volfiles/redundancy.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -296,6 +297,17 @@ Outcome<Json> remove_thin_arbiter(Services& services, const Volume& volume,
   return Json::object();
 }
 
+/// A set's change journals leave with it. If only replicas leave, the others have the records.
+std::string audit_warning(const Volume& volume, const RemoveBricks& command, bool is_start) {
+  const bool keeps_sets =
+      command.replica > 0 && command.replica < volume.replica && !has_several_geometries(volume);
+  if (keeps_sets || !is_enabled(volume, "changelog.changelog")) return "";
+  return fmt::format(
+      "'gluster volume audit {}' does not list the deletions and renames that removed bricks have "
+      "recorded{}",
+      volume.name, is_start ? ". If you need them, save its output before the commit" : "");
+}
+
 Outcome<Json> remove_brick(Services& services, const Fields& fields) {
   RemoveBricks command;
   TRY(command.volume, fields.text("volname"));
@@ -314,9 +326,8 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
                                        : force_removal(services, command));
   const std::string copies =
       stored_copies_warning(services.cluster.state(), leaving_bricks(volume, command));
-  if (!copies.empty())
-    reply["warning"] = (reply.contains("warning") ? text_in(reply, "warning") + ". " : "") + copies;
-  return reply;
+  return with_warning(with_warning(std::move(reply), copies),
+                      audit_warning(volume, command, action == "start"));
 }
 
 }  // namespace

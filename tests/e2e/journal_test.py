@@ -254,6 +254,17 @@ def test_the_audit_lists_each_path_once_on_replica_3(box):
 
 
 @timeout(120)
+def test_remove_brick_warns_that_the_audit_loses_the_records_of_a_set(box):
+    volume, _ = box.mounted_volume(form=("replica", "2"), bricks=4, volume_options=[("changelog.changelog", "on")])
+
+    def remove(*words):
+        return volume.node.gluster("volume", "remove-brick", "vol", *words).stderr
+
+    assert "audit" not in remove("replica", "1", volume.brick_name(1), volume.brick_name(3), "force")
+    assert "save its output before the commit" in remove(volume.brick_name(2), "start")
+    assert "volume audit vol" in remove(volume.brick_name(2), "force")
+
+
 def test_the_audit_joins_renames_between_subvolumes_and_sees_logged_changes(box):
     check_audit(box, "distribute", [("performance.delegations", "write")])
 
