@@ -121,7 +121,14 @@ Histogram Rebalance::survey(const InodePtr& directory) {
 /// changed.
 /// errors  nospc, io: a subdirectory would hash to a subvolume that lacks it. Suspends
 Result<bool> Rebalance::fix_layout(const InodePtr& inode, const ClassSet& classes) {
-  return restart_if_locks_lost([&] { return lock_and_fix_layout(inode, classes); });
+  const auto attempt = [&] { return lock_and_fix_layout(inode, classes); };
+  Result<bool> is_new = restart_if_locks_lost(attempt);
+  if (is_new || is_new.error() != Errno::io) return is_new;
+  // Only under the lock on its name does a missing copy mean that a directory is broken, and not
+  // that it is being removed. The heal waits for that lock.
+  Call call = call_;
+  const Result<Void> healed = heal_.heal_path(call, inode);
+  return healed || is_absent(healed.error().code) ? restart_if_locks_lost(attempt) : is_new;
 }
 
 Result<bool> Rebalance::lock_and_fix_layout(const InodePtr& inode, const ClassSet& classes) {

@@ -212,6 +212,32 @@ TEST_P(RebalanceRace, RotatedFilesAreThere) {
       seed);
 }
 
+TEST_P(RebalanceRace, ADirectoryThatIsBeingRemovedIsNoFailure) {
+  const auto body = [&] {
+    PathClient user = client(), mover = client();
+    ASSERT_TRUE(mover.list(""));
+    constexpr int moments = 16;
+    Nanos duration{0};  // The first round measures it.
+    for (int moment = -1; moment < moments; ++moment) {
+      ASSERT_TRUE(user.mkdir("d"));
+      Graph& graph = graph_of_last_client();
+      const auto task = rebalance(graph, "normal");
+      const Nanos began = graph.lane().now();
+      Nursery remover;
+      remover.spawn([&] {
+        this_fiber::sleep_for(moment < 0 ? std::chrono::minutes(1) : duration * moment / moments);
+        EXPECT_TRUE(user.rmdir("d"));
+      });
+      task->run();
+      if (moment < 0) duration = graph.lane().now() - began;
+      remover.join();
+      EXPECT_EQ(task->status(), Rebalance::Status::completed) << task->failure();
+      EXPECT_EQ(task->counters().failures, 0u) << "moment " << moment;
+    }
+  };
+  with(3, body, static_cast<std::uint64_t>(GetParam()));
+}
+
 /// A directory is a name like others: with the new layout it may hash to a new brick, which has it only later.
 TEST_F(RebalanceAfterGrowth, DirectoriesAreThereForClientsThatNeverSawThem) {
   constexpr int directories = 24;
