@@ -60,7 +60,8 @@ bool SetLocks::confirm(LockedFd& locked) {
 void SetLocks::check_for_loss(LockedFd& locked) {
   if (locked.is_lost || locked.locks.empty() || locked.refusers.empty()) return;
   const ChildSet others = group_.all() - locked.refusers;
-  if (others.size() >= locked.refusers.size() && excludes_others(locked, others)) return;
+  if (others.size() >= locked.refusers.size() && excludes_others(locked, others & locked.holders))
+    return;
   locked.is_lost = true;
   group_.log().warning(
       "too few bricks have kept a lock on <gfid:{}>; its file descriptor now fails with EBADFD, so "
@@ -218,7 +219,8 @@ void SetLocks::keep_vote(LockedFd& locked, ChildSet connected) {
 }
 
 /// Makes the child a holder. A quorum that has the locks both before and after that overrules the
-/// brick's history. Without a quorum, the history decides, and a refusal stands. Suspends.
+/// brick's history. Without a quorum, the histories of all bricks must allow it: only a brick
+/// that had the locks remembers another holder across a restart. Suspends.
 Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad_fd) {
   using lock_restore::Proof;
   invariant(locked.file->busy_owners.empty(), "no lock changes while a brick gets its copy");
@@ -227,8 +229,8 @@ Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad
   };
   const std::uint32_t session = group_[child].session;
   const Proof proof = is_certain(locked) ? Proof::quorum : Proof::history;
-  if (proof == Proof::quorum ? !has_quorum_kept(locked) : locked.refusers.contains(child))
-    return unconfirmed();
+  const bool is_undisputed = group_.up() == group_.all() && locked.refusers.empty();
+  if (proof == Proof::quorum ? !has_quorum_kept(locked) : !is_undisputed) return unconfirmed();
   locked.holders.remove(child);
   locked.refusers.remove(child);
   if (has_bad_fd) {
@@ -246,6 +248,8 @@ Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad
     reached("a set restores a lock on a brick that lacks it");
   }
   if (proof == Proof::quorum && !has_quorum_kept(locked)) return unconfirmed();
+  invariant(is_undisputed || is_certain(locked),
+            "a brick gains a lock only on the word of a quorum of holders, or of all bricks");
   locked.holders.add(child);
   locked.sessions[child] = session;
   return Void{};

@@ -117,6 +117,10 @@ TEST_P(SetLocksTest, BricksThatNeverHadALockDoNotStandInAfterItsLoss) {
     set_third("b", 2, false);
     EXPECT_EQ(other.set(Flock::write), Errno::ok);
     other.close();
+    for (std::size_t brick = 0; brick < third; ++brick) {  // They forget the other holder.
+      stop_brick(brick);
+      start_brick(brick);
+    }
     set_third("a", 0, true);
     EXPECT_NE(one.write("one"), Errno::ok);
     set_third("a", 1, true);
