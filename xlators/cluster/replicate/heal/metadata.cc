@@ -28,10 +28,18 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
   const InodePtr keep = inode;
   const ChildSet present = this->present(request);
   if (present.empty()) return Healed::incomplete;
+  // Writes and changes of names set the times too, without the metadata lock.
+  const ChangeType content = inode->is_dir() ? ChangeType::entry : ChangeType::data;
+  locks_.close(*inode, content);
   locks_.close(*inode, ChangeType::metadata);
   Call call = own_call(caller);
+  BrickLock content_lock = BrickLock::make(group_, inode, Extent::whole(content), call);
+  if (!lock_all(content_lock, present, false)) return Healed::incomplete;
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
-  if (!lock_all(lock, present, !request.is_awaited)) return Healed::incomplete;
+  if (!lock_all(lock, present, !request.is_awaited)) {
+    unlock_all(content_lock, present);
+    return Healed::incomplete;
+  }
   Healed outcome = Healed::incomplete;
   Inspection found = look(call, Loc::of(inode), request_attributes(), present);
   std::optional<Plan> plan = plan_metadata(call, inode, found, request, outcome);
@@ -49,6 +57,7 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
     });
     const ChildSet old = outdated(found.seen, *plan);
     plan->healed -= old - copy_times(group_, call, inode, plan->source, old);
+    unlock_all(content_lock, present);
     const Iatt& stat = found.seen[plan->source]->stat;
     const ChildSet written =
         std::exchange(plan->healed, make_durable(call, inode, stat.type(), plan->healed));
@@ -61,14 +70,15 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
             ? undo(call, inode, {ChangeType::metadata, ChangeType::data}, found.witnesses, unhealed)
             : undo(call, inode, {ChangeType::metadata}, found.witnesses, unhealed);
     outcome = undone && unhealed.empty() ? Healed::healed : Healed::incomplete;
+  } else {
+    unlock_all(content_lock, present);
   }
   unlock_all(lock, present);
   replicas_.forget(*inode);
   return outcome;
 }
 
-/// The sinks that need the source's times. Equal times are left alone, because clients may be
-/// writing. An arbiter's times do not reflect writes.
+/// The sinks that need the source's times. An arbiter's times do not reflect writes.
 ChildSet Healer::outdated(const ReplicaStates& seen, const Plan& plan) const {
   const Iatt& right = seen[plan.source]->stat;
   ChildSet outdated;

@@ -188,6 +188,48 @@ TEST_F(HealTimesTest, HealDoesNotUndoAnMtimeThatAClientSetsMeanwhile) {
                             [&](SimGroup& group) { set_mtime_during_heal(group, is_directory); }));
 }
 
+/// The change begins when the heal of the attributes is about to set the times that it has read.
+void change_content_during_heal(SimGroup& group, bool is_directory) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  const Loc loc = Loc::of(is_directory ? make_directory(client, client.root(), "d") : fd->inode());
+  GroupTest::settle();
+  group.stop(2);
+  GroupTest::settle();
+  EXPECT_TRUE(client.send(Setattr{.loc = loc, .valid = setattr_valid::mtime}));
+  group.start(2);
+  GroupTest::settle();
+  Nursery callers;
+  const auto daemon = GroupTest::start_daemon(group);
+  int setattrs = 0;
+  SimGroup::gate(*daemon, 2).before = [&](std::string_view fop) {
+    if (fop != "setattr" || ++setattrs != 2) return Errno::ok;
+    callers.spawn([&] {
+      EXPECT_TRUE(is_directory ? client.mkdir(loc.inode, "inner").has_value()
+                               : client.write(fd, 0, "new").has_value());
+    });
+    this_fiber::sleep_for(std::chrono::milliseconds(100));
+    return Errno::ok;
+  };
+  GroupTest::settle();
+  callers.join();
+  daemon->stop();
+  for (const std::size_t brick : {0U, 1U, 2U})
+    EXPECT_GT(send_to_brick(*graph, brick, Lookup{.loc = loc}).value().stat.mtime.sec, 0)
+        << "brick " << brick << (is_directory ? ", directory" : ", file");
+  graph->stop();
+}
+
+TEST_F(HealTimesTest, TheHealOfAttributesDoesNotUndoTheMtimeOfAConcurrentChange) {
+  for (const bool is_directory : {false, true})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true}, [&](SimGroup& group) {
+      change_content_during_heal(group, is_directory);
+    }));
+}
+
 /// Heal cannot reach an unlinked file, and shard cannot count in a file that stays dirty.
 TEST_F(HealTimesTest, AnOpenFileThatIsUnlinkedRightAfterAChangeByNameDoesNotStayDirty) {
   REQUIRE_BRICKS(simulate(1, {.has_times = true}, [](SimGroup& group) {
