@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 
 #include "core/keys.h"
 #include "protocol/compound/atomic_put.h"
@@ -10,11 +9,6 @@
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {
-
-/// The errors that describe the state of a name or object, rather than a fault of the child.
-inline constexpr std::array errors_of_state = {Errno::noent,    Errno::stale,  Errno::exist,
-                                               Errno::notempty, Errno::nodata, Errno::notdir,
-                                               Errno::isdir,    Errno::busy};
 
 /// Whether `op` created the object, rather than finding an existing one.
 template <NewEntryOrPut F>

@@ -7,6 +7,7 @@
 
 #include "core/reply_attributes.h"
 #include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/heal/copy_attributes.h"
 
 namespace ashlar::disperse {
 
@@ -41,6 +42,24 @@ cluster::ChildSet agreeing(const Answers& answers, cluster::ChildSet children) {
     const cluster::ChildSet most =
         cluster::most_alike(children, [&](std::size_t child) { return shown[child][object]; });
     if (!(best & most).empty()) best &= most;
+  }
+  return best;
+}
+
+/// The largest subset of `voters` with the same owner, mode and xattrs. Readers and heal both
+/// choose with this function, so that heal keeps what a client has seen of an interrupted change.
+inline cluster::ChildSet with_prevailing_attributes(const cluster::Answers<Lookup>& answers,
+                                                    cluster::ChildSet voters,
+                                                    cluster::ChildSet unverified) {
+  if (!(voters - unverified).empty()) voters -= unverified;
+  cluster::ChildSet best;
+  while (voters.size() > best.size()) {
+    cluster::ChildSet same;
+    for (const std::size_t other : voters)
+      if (cluster::have_same_attributes(**answers[voters.front()], **answers[other]))
+        same.add(other);
+    if (same.size() > best.size()) best = same;
+    voters -= same;
   }
   return best;
 }

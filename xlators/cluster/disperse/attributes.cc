@@ -1,6 +1,7 @@
 // Changes attributes and xattrs, and serves the reads that a single brick can answer.
 #include "core/reply_attributes.h"
 #include "protocol/inode_keys.h"
+#include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
@@ -58,6 +59,18 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
       "the counter differed between bricks after an interrupted update; read it again");
 }
 
+/// Returns those of `children` whose attributes heal will keep. All qualify for a deleted file,
+/// because such a file is not healed.
+/// cost  1 round trip. Suspends.
+ChildSet choose_by_attributes(Group& group, const Call& caller, const InodePtr& inode,
+                              ChildSet children) {
+  Call own{.pid = caller.pid};
+  const Answers<Lookup> answers =
+      group.wind_all(children, own, Lookup{.loc = Loc::of(inode), .xdata = request_attributes()});
+  if (succeeded(answers).empty()) return children;
+  return with_prevailing_attributes(answers, succeeded(answers), group.unverified());
+}
+
 }  // namespace
 
 /// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1
@@ -101,10 +114,16 @@ Result<typename F::Reply> Disperse::lock_and_change_attributes(Call& call, F& op
       cluster::wind_attribute_change(group_, targets, targets, call, op, std::move(sent));
   const ChildSet done = succeeded(answers);
   if (!group_.is_quorum(done)) {
-    const Error error = group_.relevant_error(answers);
-    const bool is_refused = failed_with(answers, error.code) == targets && error != Errno::notconn;
-    if (!is_refused) held->leave_in_doubt(ChangeType::metadata);
-    return std::unexpected(error);
+    // Group::relevant_error() decides whether an object that some bricks lack is gone.
+    const ChildSet lacking = without_object(answers);
+    const FailedChange failure = judge_failure(group_, answers, [&](ChildSet refusers) {
+      return group_.is_quorum(refusers) || refusers == lacking;
+    });
+    if (failure.outcome != FailedChange::Outcome::unchanged) {
+      held->leave_in_doubt(ChangeType::metadata);
+      good_bricks_.state(*inode).has_dirty_attributes = true;
+    }
+    return std::unexpected(group_.relevant_error(failure.error, lacking));
   }
   TRY_VOID(held->confirm(done, ChangeType::metadata));
   // Choose from `done`, not from the current members: every connection may have been lost since.
@@ -124,7 +143,7 @@ template Result<Xattrop::Reply> Disperse::change_attributes(Call&, Xattrop&);
 template Result<Fxattrop::Reply> Disperse::change_attributes(Call&, Fxattrop&);
 
 /// Asks one up-to-date brick, and another if that one fails.
-/// cost  1 round trip. Suspends.
+/// cost  1 round trip; 2 while the attributes await heal. Suspends.
 template <ReadOfOne F>
 Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   const InodePtr inode(target_inode(op));
@@ -135,7 +154,9 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
   Error last(Errno::notconn);
   for (;;) {
     TRY(const ChildSet known, good_children(call, inode, fd));
-    const ChildSet left = known - tried;
+    ChildSet left = known - tried;
+    if (good_bricks_.state(*inode).has_dirty_attributes)
+      left = choose_by_attributes(group_, call, inode, left);
     if (left.empty()) return std::unexpected(std::move(last));
     const std::size_t child =
         group_.choose_one(hedges_.prefer_fast(group_.prefer_verified(left), 1), inode->gfid());

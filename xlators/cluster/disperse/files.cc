@@ -276,7 +276,8 @@ void Disperse::check_listing(const Inode& directory, const Call&, std::size_t ch
     const bool is_known = state && good_bricks_.is_known(*state);
     const bool is_right =
         !group_.unverified().contains(child) &&
-        (is_known ? state->up_to_date.contains(child) : are_settled || is_clean());
+        (is_known ? state->up_to_date.contains(child) && !state->has_dirty_attributes
+                  : are_settled || is_clean());
     if (!is_right || (entry.stat.is_regular() && (!has_size || (state && state->held))))
       entry.stat = {};
     else if (entry.stat.is_regular())

@@ -26,6 +26,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   /// compared: one that was released without a flush can at most cause a needless sync.
   std::vector<const Fd*> writers_without_spare;
 
+  /// A change of attributes may have reached only some of `up_to_date`.
+  bool has_dirty_attributes = false;
+
   bool is_contended = false;  ///< Another client has held or requested the lock.
   Nanos shares_after{0};      ///< Until then, this client is likely to change the file again.
 

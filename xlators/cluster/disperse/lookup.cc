@@ -155,6 +155,9 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
   for (const std::size_t child : having) xattrs[child] = EcXattrs::read((*answers[child])->xdata);
   Known known{.up_to_date = most_that_fit(having, xattrs), .size = {}};
   InodeState& state = good_bricks_.state(inode);
+  state.has_dirty_attributes = false;
+  for (const std::size_t child : known.up_to_date)
+    state.has_dirty_attributes |= xattrs[child].dirty.metadata != 0;
   state.is_contended |= !state.held && is_busy(answers);
   if (!group_.is_enough(known.up_to_date)) {
     state.epoch = 0;  // another client changed it on bricks that are not all reachable
@@ -213,8 +216,10 @@ Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr&
   Call own;
   Answers<Stat> answers(group_.size());
   ChildSet same;
-  for (ChildSet left = held.members(); !left.empty() && same.size() < group_.enough_to_agree();) {
-    const std::size_t missing = group_.enough_to_agree() - same.size();
+  const bool may_differ = good_bricks_.state(*held.inode()).has_dirty_attributes;
+  const std::size_t wanted = may_differ ? held.members().size() : group_.enough_to_agree();
+  for (ChildSet left = held.members(); !left.empty() && same.size() < wanted;) {
+    const std::size_t missing = wanted - same.size();
     const ChildSet asked =
         group_.choose(hedges_.prefer_fast(left, missing), missing, held.inode()->gfid());
     left -= asked;
@@ -461,7 +466,10 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
   const bool is_divergent = size && has_divergent_brick(*inode, answers, up_to_date, *size);
   if ((is_behind || is_divergent) && !call.is_internal()) heal_in_background(inode);
-  const ChildSet senders = with_common_attributes(answers, best.empty() ? having : best);
+  ChildSet senders = best.empty() ? having : best;
+  if (good_bricks_.state(*inode).has_dirty_attributes)
+    senders = with_prevailing_attributes(answers, senders, group_.unverified());
+  senders = with_common_attributes(answers, senders);
   Lookup::Reply reply = **answers[group_.choose_one(senders, inode->gfid())];
   const std::uint32_t links = count_links(call, op.loc, answers, having);
   if (reply.stat.is_regular()) TRY_VOID(complete_size(call, op, known, asked_at, reply));

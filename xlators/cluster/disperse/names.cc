@@ -10,6 +10,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/common/change_outcome.h"
+#include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/common/replace_check.h"
@@ -240,17 +241,19 @@ Answers<F> send_removal(Group& group, ChildSet targets, ChildSet unfilled, Call&
   return answers;
 }
 
-/// Whether a quorum has found the change impossible, and the other targets have not answered. Heal
-/// undoes the change on those if they have carried it out.
+/// Heal may complete a change of names that few bricks have carried out, so a quorum's refusal
+/// counts only if no brick has reported a success. Callers take a full disk for a refusal too.
 template <class A>
-bool is_impossible(const Group& group, const A& answers, ChildSet targets, Errno code) {
-  const bool is_of_state = code == Errno::notempty || code == Errno::exist ||
-                           code == Errno::noent || code == Errno::busy;
-  ChildSet refusing;
-  for (const std::size_t child : refused_as(answers, code))
-    if (is_of_state || answers[child]->error().xdata.contains(ashlar::keys::preop_check_failed))
-      refusing.add(child);
-  return group.is_quorum(refusing) && refused_as(answers, Errno::notconn) == targets - refusing;
+FailedChange judge_name_change(const Group& group, const A& answers) {
+  FailedChange failure = judge_failure(group, answers, [&](ChildSet refusers) {
+    return group.is_quorum(refusers) && succeeded(answers).empty();
+  });
+  if (failure.outcome != FailedChange::Outcome::in_doubt) return failure;
+  failure.error = group.relevant_error(answers);
+  if (failure.error != Errno::notconn)
+    failure.error =
+        group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers)).error();
+  return failure;
 }
 
 }  // namespace
@@ -374,16 +377,16 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();
   if (!group_.is_quorum(done)) {
-    const Error error = group_.relevant_error(answers);
-    const bool is_refused = refused_as(answers, error.code) == targets && error != Errno::notconn;
-    if (is_refused || roll_back_names(group_, call, op, answers)) return std::unexpected(error);
+    const FailedChange failure = judge_name_change(group_, answers);
+    if (failure.outcome == FailedChange::Outcome::unchanged ||
+        roll_back_names(group_, call, op, answers))
+      return std::unexpected(failure.refusers.empty() ? group_.relevant_error(answers)
+                                                      : failure.error);
     (void)for_changed([](HeldLock& held) -> Result<Void> {
       held.leave_in_doubt(ChangeType::entry);
       return Void{};
     });
-    if (error == Errno::notconn || is_impossible(group_, answers, targets, error.code))
-      return std::unexpected(error);
-    return raise(Errno::io, "the bricks disagree: " + describe_answers(group_, answers));
+    return std::unexpected(failure.error);
   }
   TRY_VOID(for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); }));
 

@@ -192,7 +192,8 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
     // Another client may have blamed the replica since it was assessed.
     const bool is_current =
         none_blamed || state->known_until != never || lane().now() - state->checked_at < clean_for;
-    return is_current && (state->readable.data & state->readable.metadata).contains(child);
+    return is_current && !state->readable.has_dirty_attributes &&
+           (state->readable.data & state->readable.metadata).contains(child);
   };
   for (DirEntry& entry : entries) {
     if (!entry.stat.is_valid()) continue;

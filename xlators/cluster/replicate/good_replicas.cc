@@ -67,6 +67,10 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
   const ChangeType data = is_dir ? ChangeType::entry : ChangeType::data;
   Readable readable{.data = candidates - accused(witnesses, data),
                     .metadata = candidates - accused(witnesses, ChangeType::metadata)};
+  if (const ChildSet rivals = answered(seen) - accused(witnesses, ChangeType::metadata);
+      rivals.size() > 1)
+    for (const std::size_t child : rivals)
+      readable.has_dirty_attributes |= seen[child]->witness.dirty[ChangeType::metadata] != 0;
   if (has_unverified(seen)) {
     readable.has_unverified = true;
     readable.data -= judge_unverified(seen, readable.data, arbiters, data).distrusted;
@@ -134,6 +138,7 @@ bool GoodReplicas::is_whole(const Readable& readable) const {
 void GoodReplicas::doubt(Inode& inode, const Readable& readable) {
   if (!is_whole(readable)) outdate_hints();
   InodeState* known = find_state(inode);
+  if (known && readable.has_dirty_attributes) known->readable.has_dirty_attributes = true;
   if (known && !(readable.data.contains(known->readable.data) &&
                  readable.metadata.contains(known->readable.metadata)))
     known->generation = 0;
@@ -188,7 +193,11 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
   request(op.xdata);
   // An unlinked file may still be open.
   op.xdata.set_int(keys::unlinked_lookup, 1);
+  // This assessment postpones recheck_blame(), from which a listing would learn of pending heals.
+  op.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   const auto answers = group_.wind_all(group_.up(), call, op);
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.get_int(keys::link_count).value_or(0) != 0) on_pending_heal(child);
   if (succeeded(answers).empty()) {
     const ChildSet lacking = without_object(answers);
     // A child may have been down when the object was created.

@@ -115,6 +115,8 @@ class GoodReplicas {
   /// Heals the names of an object that too few children have, so that its directory decides
   /// whether it is gone. Returns false if that is not the case. The caller holds no lock. Suspends.
   std::function<bool(const Call&, const InodePtr&)> heal_if_missing;
+  /// Called for each child that reports to look() that its heal index is not empty.
+  std::function<void(std::size_t)> on_pending_heal = [](std::size_t) {};
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's
   Result<ReplicaStates> look(const Call& caller, const InodePtr& inode, const Dict& more = {});
 

@@ -27,6 +27,8 @@ struct Readable {
   ChildSet data, metadata;
   /// An unverified brick answered, and may have to be blamed before the next change.
   bool has_unverified = false;
+  /// A replica without blame is dirty for metadata, see Replicate::settle_attributes().
+  bool has_dirty_attributes = false;
   ChildSet of(ChangeType type) const { return type == ChangeType::metadata ? metadata : data; }
   friend bool operator==(const Readable&, const Readable&) = default;
 };

@@ -276,6 +276,20 @@ std::uint32_t Replicate::heal_other_names(const Call& call, const Answers<Lookup
   return missed == 0 ? 0 : least + missed;
 }
 
+/// Returns the object if it needs settle_attributes(), or null.
+InodePtr Replicate::find_dirty_attributes(const Answers<Lookup>& answers) {
+  const ChildSet having = succeeded(answers);
+  bool is_dirty = false;
+  for (const std::size_t child : having)
+    if (const auto dirty = (*answers[child])->xdata.get_bytes(group_.names().dirty))
+      is_dirty |= Counter::decode(*dirty)[ChangeType::metadata] != 0;
+  if (!is_dirty || same_object(answers, having.front()) != having) return {};
+  ReplicaStates seen(group_.size());
+  for (const std::size_t child : having) seen[child] = replicas_.read(answers, child);
+  if (!assess(seen, group_.arbiters()).has_dirty_attributes) return {};
+  return inodes().intern(seen[having.front()]->stat);
+}
+
 /// Returns the directory if its good replicas have different layouts (torn_layout.h), or null.
 InodePtr Replicate::find_torn_layout(const Answers<Lookup>& answers) {
   const ChildSet having = succeeded(answers);
@@ -361,6 +375,11 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     answers = send_lookup(call, op);
   }
   asked_at = repair_torn_layout(call, op, answers).value_or(asked_at);
+  if (const InodePtr dirty = find_dirty_attributes(answers);
+      dirty && settle_attributes(call, dirty)) {
+    asked_at = replicas_.epoch();
+    answers = send_lookup(call, op);
+  }
   ChildSet good_before = group_.all();
   bool had_gfids = false;
   std::uint32_t names_min = 0;

@@ -28,6 +28,10 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   Error last(Errno::notconn);
   for (;;) {
     TRY(ChildSet good, replicas_.good_for(type, call, inode));
+    if (!ReadsData<F> && replicas_.state(*inode).readable.has_dirty_attributes &&
+        settle_attributes(call, inode)) {
+      TRY(good, replicas_.good_for(type, call, inode));
+    }
     // The size and times depend on the data, so prefer a child that is good for both.
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (const auto both = good & replicas_.state(*inode).readable.data; !both.empty())

@@ -42,13 +42,20 @@ void Replicate::recheck_blame(const Call& call, const InodePtr& inode) {
     const auto answers = group_.ask_all<Lookup>(group_.up(), [&](std::size_t child) {
       Result<Lookup::Reply> reply = group_.wind(child, own, request);
       if (!reply) return reply;
-      if (blames_readable(replicas_.read(*reply).witness, replicas_.state(*inode).readable,
-                          inode->is_dir())) {
+      const Witness witness = replicas_.read(*reply).witness;
+      Readable& readable = replicas_.state(*inode).readable;
+      const bool needs_heal = reply->xdata.get_int(keys::link_count).value_or(0) != 0;
+      readable.has_dirty_attributes |= witness.dirty[ChangeType::metadata] != 0;
+      // After an interrupted change of the size, only the longest replicas may be read.
+      if (needs_heal && readable.data.contains(child) && witness.dirty[ChangeType::data] != 0 &&
+          !locks_.is_locked(*inode, ChangeType::data))
+        replicas_.forget(*inode);
+      if (blames_readable(witness, readable, inode->is_dir())) {
         reached("replicate: a reader finds another client's blame");
         replicas_.forget(*inode);
       }
       // The caller may continue before all children have answered.
-      if (reply->xdata.get_int(keys::link_count).value_or(0) != 0) clean_.remove(child);
+      if (needs_heal) clean_.remove(child);
       progress->answered.add(child);
       progress->changed.notify_all();
       return reply;

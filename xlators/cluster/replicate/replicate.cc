@@ -62,6 +62,7 @@ Result<Void> Replicate::init() {
   hedges_.set_enabled(options_.hedges_reads);
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
+  replicas_.on_pending_heal = [this](std::size_t child) { clean_.remove(child); };
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())

@@ -149,6 +149,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
                                        const Answers<Lookup>& answers);
   void finish_resolution(Call& call, const Lookup& op, Lookup::Reply& reply);
   Error name_in_split_brain(const Loc& name) const;
+  InodePtr find_dirty_attributes(const Answers<Lookup>& answers);
   InodePtr find_torn_layout(const Answers<Lookup>& answers);
   std::optional<std::uint64_t> repair_torn_layout(Call& call, const Lookup& op,
                                                   Answers<Lookup>& answers);
@@ -193,6 +194,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   void heal_in_background(const InodePtr& inode, Needs needs);
   bool heal_first(ChangeType type, const Call& call, const InodePtr& inode);
   bool heal_if_missing(const Call& call, const InodePtr& inode);
+  bool settle_attributes(const Call& call, const InodePtr& inode);
   Result<Void> make_equal(const Call& call, const InodePtr& inode);
   bool heal_file_mode(const Call& call, const Loc& name);
 

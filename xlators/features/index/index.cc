@@ -48,6 +48,14 @@ std::string both(const std::string& first, const std::string& second) {
   return first + ',' + second;
 }
 
+/// Whether an xattrop reports an interrupted change of data or attributes. Unlike a pre-op, it has
+/// only the dirty xattr. It adds zero if a pre-op has raised the counter already.
+bool reports_interruption(const Dict& operands) {
+  const std::optional<std::string_view> added = operands.get_bytes(afr_dirty);
+  return added && operands.size() == 1 &&
+         (*added == one_metadata_change || added->find_first_not_of('\0') == added->npos);
+}
+
 }  // namespace
 
 Index::Index(Setup setup, const Options& options) : Xlator(std::move(setup)), store_(options.base) {
@@ -370,10 +378,13 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   // No unlock follows when features/locks flags the object of a client that has disconnected.
   const bool is_abandoned =
       call.pid == pids::translator && op.dict.get_bytes(afr_dirty) == one_metadata_change;
+  const bool is_interrupted = reports_interruption(op.dict);
   Result<DictReply> reply = next(call, op);
   if (!reply) return reply;
   if (is_abandoned) held_locks_.remove_all(keep->gfid());
   apply_results(plan, keep->gfid(), state, reply->dict);
+  if (is_interrupted && state.presence[dirty_index] == IndexedInode::Presence::present)
+    interrupted_.insert(keep->gfid());
   // If a power loss erased the blame, the replica that is behind would pass for a good one.
   if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));
   return reply;
@@ -482,6 +493,7 @@ Result<Void> Index::add(const Gfid& gfid, std::size_t kind, IndexedInode& state)
 Result<Void> Index::remove(const Gfid& gfid, std::size_t kind, IndexedInode& state) {
   using enum IndexedInode::Presence;
   if (kind == kind_for_new_files()) release_deferred(state);
+  if (kind == dirty_index) interrupted_.erase(gfid);
   if (state.presence[kind] == absent) return Void{};
   const IndexPlace place = IndexPlace::of(kind_of(kind), gfid);
   const Errno removed = offload_brief([&] { return store_.remove(place); });

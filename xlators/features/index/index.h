@@ -3,6 +3,7 @@
 
 #include <array>
 #include <optional>
+#include <set>
 
 #include "core/xlator.h"
 #include "index_store.h"
@@ -165,7 +166,8 @@ class Index final : public Xlator {
     op.xdata.erase(keys::link_count);
     Result<typename F::Reply> reply = next(call, op);
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
-    xdata.set_int(keys::link_count, counts_.front() > 0 || recovery_.unverified_since() ? 1 : 0);
+    const bool needs_heal = counts_.front() > 0 || !interrupted_.empty();
+    xdata.set_int(keys::link_count, needs_heal || recovery_.unverified_since() ? 1 : 0);
     return reply;
   }
   /// Counts the entries on disk. This corrects the cached count after outside changes to the index.
@@ -189,6 +191,8 @@ class Index final : public Xlator {
   IndexStore store_;
   DeferredEntries deferred_;
   HeldLocks held_locks_;
+  /// The entries of `dirty` that are left from an interrupted change of data or attributes.
+  std::set<Gfid> interrupted_;
   Recovery recovery_{lane(), log_};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.

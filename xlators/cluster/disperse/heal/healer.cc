@@ -4,6 +4,7 @@
 
 #include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/disperse/agreement.h"
 
 namespace ashlar::disperse {
 
@@ -241,14 +242,8 @@ Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& h
                                                    ChildSet filled) {
   const ChildSet having = succeeded(answers);
   const auto of = [&](std::size_t child) -> const Lookup::Reply& { return **answers[child]; };
-  ChildSet voters = having & held.members(), right;
-  if (!(voters - group_.unverified()).empty()) voters -= group_.unverified();
-  for (const std::size_t child : voters) {
-    ChildSet same;
-    for (const std::size_t other : voters)
-      if (have_same_attributes(of(child), of(other))) same.add(other);
-    if (same.size() > right.size()) right = same;
-  }
+  const ChildSet right =
+      with_prevailing_attributes(answers, having & held.members(), group_.unverified());
   if (right.empty()) return std::unexpected(group_.relevant_error(answers));
   Lookup::Reply source = of(with_latest_times(answers, right).front());
   // A brick never sets its ctime back, so all get the latest one.

@@ -51,6 +51,9 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
       return std::unexpected(begun.error());
     }
     good_bricks_.learn(state, held->members(), asked_at);
+    state.has_dirty_attributes = false;
+    for (const std::size_t child : held->members())
+      state.has_dirty_attributes |= held->xattrs_of(child).dirty.metadata != 0;
     keep(state, held);
   }
   // A new lock is used once even if it is already contended. Otherwise no client would progress.

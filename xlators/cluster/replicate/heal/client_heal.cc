@@ -1,6 +1,7 @@
 // The heals that a client runs itself: in the background if the options ask for it, and before a
 // fop that needs one.
 #include "core/reached.h"
+#include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -41,6 +42,42 @@ bool Replicate::heal_if_missing(const Call& call, const InodePtr& inode) {
   const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
   if (!lacks_quorum(op, answers)) return false;
   healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
+  return true;
+}
+
+/// Must precede an answer from replicas whose attributes are dirty. If they differ without blame, a
+/// change is under way or was interrupted, and only the holder of the lock may choose between them.
+/// The object stays readable if a further failure prevents that. Returns false if the caller's
+/// earlier answers are still valid.
+/// cost  0 for this client's own change; else 1 round trip, and as heal_metadata. Suspends.
+bool Replicate::settle_attributes(const Call& call, const InodePtr& inode) {
+  if (call.pid == pids::heal_info || call.pid == pids::self_heal || !healer_.can_begin())
+    return false;
+  if (const HeldLockPtr held = locks_.find_open(*inode, ChangeType::metadata);
+      held && !held->dirty_on().empty() && !held->has_found_doubt())
+    return false;
+  Call own{.pid = call.pid};
+  const Answers<Lookup> answers = group_.wind_all(
+      group_.up(), own, request_of({.loc = Loc::of(inode), .xdata = request_attributes()}));
+  Witnesses witnesses(group_.size());
+  for (const std::size_t child : succeeded(answers))
+    witnesses[child] = replicas_.read(**answers[child]).witness;
+  const ChildSet rivals = succeeded(answers) - accused(witnesses, ChangeType::metadata);
+  bool are_alike = true;
+  for (const std::size_t child : rivals)
+    are_alike &= have_same_attributes(**answers[rivals.front()], **answers[child]);
+  if (!are_alike) {
+    reached("replicate: a reader settles attributes that differ without blame");
+    const Result<Healed> healed = healer_.heal_metadata(call, inode, {.is_awaited = true});
+    if (healed != Healed::healed && healed != Healed::clean)
+      log_.warning(
+          "<gfid:{}>: its replicas have different attributes, and cannot be healed yet; check "
+          "\"gluster volume heal VOLNAME info\"",
+          inode->gfid().text());
+  }
+  Readable& known = replicas_.state(*inode).readable;
+  known.has_dirty_attributes = false;
+  if (!rivals.contains(known.metadata & succeeded(answers))) replicas_.forget(*inode);
   return true;
 }
 

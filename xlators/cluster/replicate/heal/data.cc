@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "core/check.h"
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -272,6 +273,8 @@ void Healer::choose_data_source(DataPlan& plan) const {
   plan.source = local.empty() ? candidates.front() : local.front();
   const Iatt& stat = plan.seen[plan.source]->stat;
   plan.size = stat.size;
+  for (const std::size_t child : assess(plan.seen, group_.arbiters()).data)
+    invariant(plan.size_of(child) <= plan.size, "heal does not cut off what readers can see");
   plan.is_sparse = stat.blocks * 512 < stat.size;
   for (const std::size_t sink : plan.sinks) {
     const Iatt& there = plan.seen[sink]->stat;

@@ -324,11 +324,16 @@ void HeldLock::leave_in_doubt() {
   close();
   std::lock_guard turn(xattrop_mutex_);
   // A child that was excluded, but could not be blamed, may be the only one with the change.
-  const ChildSet targets = group_.same_session(locked_ - blamed_, sessions_) - dirty_on_;
-  if (targets.empty()) return;
+  const ChildSet targets = group_.same_session(locked_ - blamed_, sessions_);
   Dict counters = group_.names().zeros();
   group_.names().set_dirty(counters, Counter::of(type(), 1));
-  dirty_on_ |= succeeded(xattrop(targets, counters, {}));
+  if (!dirty_on_.contains(targets))
+    dirty_on_ |= succeeded(xattrop(targets - dirty_on_, counters, {}));
+  if (type() == ChangeType::entry) return;
+  // This makes the bricks report a pending heal. One that has lost the connection does so anyway.
+  Dict report;
+  group_.names().set_dirty(report, {});
+  (void)xattrop(targets, report, {});
 }
 
 // --- Post-op -------------------------------------------------------------------------------------

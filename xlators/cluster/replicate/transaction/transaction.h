@@ -483,23 +483,21 @@ class Transaction {
     const ChildSet ok = full_successes<F>(answers);
     ChildSet behind = (succeeded(answers) - ok) | failed(answers);
     record_effects(answers, ok);
-    if (ok.empty()) {
-      const Error error = most_relevant_error(answers);
-      // If all refused with the same error, nothing has changed. Otherwise a child may have made
-      // the change.
-      const bool is_certain =
-          refused_as(answers, error.code) == failed(answers) && error != Errno::notconn;
+    if (!failed(answers).empty()) {
+      const auto [outcome, refusers, error] = judge_failure(group_, answers, [&](ChildSet alike) {
+        return !DataChange<F> && alike.size() * 2 > voters() && is_quorum(alike);
+      });
+      const bool is_certain = outcome == FailedChange::Outcome::unchanged;
       // A copy can fail in the middle of its range, and at another place on each child.
       const bool may_be_partial = std::same_as<F, CopyFileRange> && error != Errno::dquot &&
                                   error != Errno::rofs && error != Errno::perm;
-      is_refused_by_all_ = is_certain && error != Errno::io && succeeded(answers).empty();
+      is_refused_by_all_ = is_certain && error != Errno::io;
       if (is_certain && !may_be_partial) return std::unexpected(error);
+      // A new layout reaches the children one after another, which is no reason for blame.
+      if (outcome == FailedChange::Outcome::refused && error != Errno::io &&
+          has_good_replica(refusers) && give_up(answers, (ok | behind) - refusers, refusers))
+        return std::unexpected(error);
     }
-    if constexpr (EntryWriteOrPut<F> || AnyOf<F, Setxattr, Fsetxattr>)
-      if (const ChildSet refused = refused_by_most<F>(answers, voters());
-          is_quorum(refused) && has_good_replica(refused) &&
-          give_up(answers, (ok | behind) - refused, refused))
-        return std::unexpected(answers[refused.front()]->error());
     const ChildSet denied = failed_with(answers, Errno::acces) | failed_with(answers, Errno::perm);
     const bool is_denied = is_rightly_denied(denied, ok);
     if (is_denied && give_up(answers, (ok | behind) - denied, denied))

@@ -5,36 +5,31 @@
 #include "protocol/cluster/partial_write.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/change_outcome.h"
+#include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/replicate/group.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/transaction/changes.h"
 
 namespace ashlar::replicate {
 
-/// The children that refused the change with the same error of state, if they are more than half of
-/// all `size`; else none.
-template <Change F>
-ChildSet refused_by_most(const Answers<F>& answers, std::size_t size) {
-  for (const Errno code : errors_of_state)
-    if (const ChildSet alike = refused_as(answers, code); alike.size() * 2 > size) return alike;
-  // An arbiter accepts the rename of a file that does not fit a quota.
-  const ChildSet over_quota = failed_with(answers, Errno::dquot);
-  return over_quota.size() * 2 > size ? over_quota : ChildSet();
-}
-
 /// The error for a change that some children may have carried out. A child's error about the
 /// object's state is not valid then, but one about the child itself is.
 template <Change F>
 std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<F>& answers,
                                  Error otherwise) {
-  Error error = most_relevant_error(answers);
+  // An arbiter accepts every change of data, and has none that could contradict the refusal.
+  const ChildSet with_replica = (succeeded(answers) | failed(answers)) - group.arbiters();
+  Error error =
+      judge_failure(group, answers, [&](ChildSet refusers) {
+        return DataChange<F> && refusers == with_replica && without_object(answers).empty();
+      }).error;
   if constexpr (std::same_as<F, Write>) {
     // If only linkto files have taken the write, the file itself is unchanged.
     const ChildSet refused = failed_with(answers, linkto_writes::refused);
     bool is_stray = !refused.empty() && refused == failed(answers);
     for (const std::size_t child : succeeded(answers))
       is_stray &= (*answers[child])->prestat.mode == (S_IFREG | S_ISVTX);
-    if (is_stray) return std::unexpected(std::move(error));
+    if (is_stray) return std::unexpected(answers[refused.front()]->error());
     const ChildSet with_data = succeeded(answers) - group.arbiters();
     const bool is_short = full_successes<F>(answers) != succeeded(answers);
     if (!with_data.empty() && (failed(answers).empty() ? is_short : error == Errno::nospc)) {
@@ -51,9 +46,6 @@ std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<
       !failed_with(answers, Errno::notconn).empty() &&
       (error == Errno::nospc || error == Errno::dquot || error == Errno::rofs))
     return group.raise(Errno::notconn, describe_answers(group, answers));
-  const bool is_denied = error == Errno::acces || error == Errno::perm;
-  if (is_denied || std::ranges::find(errors_of_state, error.code) != errors_of_state.end())
-    return group.raise(Errno::io, "the bricks disagree: " + describe_answers(group, answers));
   // After a layout error the caller looks the name up, and would regard an entry on too few
   // children as created.
   const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();

@@ -6,13 +6,14 @@ test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc',
   'heal_while_away_test.cc', 'power_loss_test.cc', 'interrupted_heal_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
 test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
-  '../common/healed_open_files_test.cc',
+  '../common/healed_open_files_test.cc', '../common/interrupted_change_test.cc',
   'heal_times_test.cc', 'thin_arbiter_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test.cc', 'relay_test.cc',
   '../../../../../xlators/cluster/replicate/transaction/relay_gauge.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('round-trips', executable('round_trips_test', '../common/round_trips_test.cc', '../common/compound_steps_test.cc',
+  '../common/failed_change_test.cc',
   '../common/anonymous_inodes_test.cc', '../common/heal_order_test.cc', '../common/hedged_reads_test.cc', link_with: cluster_common_lib,
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('atomic-put', executable('atomic_put_test', '../common/atomic_put_test.cc',

@@ -1,0 +1,110 @@
+// What clients see of a change of attributes or of the size that has reached only some bricks.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "protocol/lookup_keys.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
+
+namespace ashlar {
+namespace {
+
+class InterruptedChange : public GroupTest {};
+
+void fail_on(Graph& graph, std::size_t brick, std::string_view fop, Errno code) {
+  SimGroup::gate(graph, brick).before = [=](std::string_view seen) {
+    return seen == fop ? code : Errno::ok;
+  };
+}
+
+Fsetxattr set_label(const FdPtr& fd) {
+  Fsetxattr op{.fd = fd};
+  op.dict.set_bytes(DictKey("user.label"), "new");
+  return op;
+}
+
+std::string size_and_mode(const Iatt& stat) { return fmt::format("{} {:o}", stat.size, stat.mode); }
+
+std::string view_by_fd(GroupClient& client, const FdPtr& fd) {
+  const bool has_label = client.send(Fgetxattr{.fd = fd, .name_ = "user.label"}).has_value();
+  const Iatt stat = client.send(Fstat{.fd = fd}).value().stat;
+  EXPECT_EQ(client.read(fd).value().size(), stat.size);
+  return size_and_mode(stat) + (has_label ? " labelled" : "");
+}
+
+/// Uses the attributes in the listing if it has any, as a mount does.
+std::string view_by_name(GroupClient& client, const FdPtr&) {
+  const FdPtr root = client.send(Opendir{.loc = Loc::of(client.root())}).value().fd;
+  const Readdirp::Reply listed = client.send(Readdirp{.fd = root, .size = 4096}).value();
+  for (const DirEntry& entry : listed.entries)
+    if (entry.name == "f" && entry.stat.is_valid()) return size_and_mode(entry.stat);
+  Lookup look{.loc = Loc::of(client.root(), "f")};
+  look.xdata.set_int(lookup_keys::may_be_old, 1);
+  return size_and_mode(client.send(look).value().stat);
+}
+
+/// The reader prefers the second brick, and the change reaches only the brick `reached`.
+void expect_final_view(SimGroup& group, std::string_view fop, std::size_t reached,
+                       std::string (*view)(GroupClient&, const FdPtr&)) {
+  SCOPED_TRACE(fmt::format("{} on brick {}, dispersed {}", fop, reached, group.is_dispersed()));
+  const auto one = group.start_client(), other = group.start_client();
+  GroupClient writer(*one, 1), reader(*other, 2);
+  GroupTest::settle();
+  make_file(writer, "f", "content");
+  FdPtr changed = open_file(writer, "f"), viewed = open_file(reader, "f");
+  GroupTest::settle();
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    if (brick != reached) fail_on(*one, brick, fop, Errno::notconn);
+  const Fsetattr chmod{.fd = changed, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode};
+  EXPECT_FALSE(fop == "fsetattr"    ? writer.send(chmod).has_value()
+               : fop == "fsetxattr" ? writer.send(set_label(changed)).has_value()
+                                    : writer.send(Ftruncate{.fd = changed}).has_value());
+  GroupTest::settle();
+  const std::string first = view(reader, viewed);
+  for (std::size_t i = 0; i < group.size(); ++i) EXPECT_EQ(view(reader, viewed), first);
+  heal_all(group);
+  GroupTest::settle();
+  EXPECT_EQ(view(reader, viewed), first);
+  one->stop();
+  other->stop();
+}
+
+TEST_F(InterruptedChange, HealKeepsWhatAReaderOfReplicasHasSeen) {
+  const SimGroup::Plan plan{.options = {{"read-subvolume-index", "1"}}, .has_times = true};
+  for (const std::string_view fop : {"fsetattr", "fsetxattr", "ftruncate"})
+    for (const auto view : {view_by_fd, view_by_name})
+      REQUIRE_BRICKS(
+          simulate(1, plan, [&](SimGroup& group) { expect_final_view(group, fop, 1, view); }));
+}
+
+TEST_F(InterruptedChange, HealKeepsWhatAReaderOfFragmentsHasSeen) {
+  for (const std::size_t reached : {0U, 1U, 2U})
+    REQUIRE_BRICKS(simulate(1, {.redundancy = 1}, [&](SimGroup& group) {
+      expect_final_view(group, "fsetxattr", reached, view_by_fd);
+    }));
+}
+
+TEST_F(InterruptedChange, OnlyTheRefusalOfAQuorumReachesTheApplication) {
+  for (const std::size_t redundancy : {0U, 1U})
+    REQUIRE_BRICKS(simulate(1, {.redundancy = redundancy}, [](SimGroup& group) {
+      const auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      settle();
+      make_file(client, "f", "");
+      const auto outcome = [&] {
+        const auto reply = client.send(set_label(open_file(client, "f")));
+        return reply ? Errno::ok : reply.error().code;
+      };
+      fail_on(*graph, 0, "fsetxattr", Errno::notconn);
+      fail_on(*graph, 1, "fsetxattr", Errno::perm);
+      EXPECT_EQ(outcome(), Errno::io);
+      fail_on(*graph, 2, "fsetxattr", Errno::perm);
+      EXPECT_EQ(outcome(), Errno::perm);
+      graph->stop();
+    }));
+}
+
+}  // namespace
+}  // namespace ashlar
