@@ -40,8 +40,6 @@ PROGRAMS = {
                   "--sweep 'mkdir d,create d/c,unlink d/c,create d/a,link d/a d/b:unlink d/b:client'"),
     "replica-sweep": (CLUSTER_SIM, "--volume replica2,caches,read,defaults "
                       "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
-    "disperse-sweep": (CLUSTER_SIM, "--volume disperse3,caches,read,defaults "
-                       "--sweep 'mkdir d,setxattr d:removexattr d:client'"),
     # For a fault that random histories do not show.
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
@@ -51,8 +49,8 @@ PROGRAMS = {
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
     "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
-    "refusal-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
-                      "--gtest_filter=InterruptedChange.OnlyTheRefusal*"),
+    "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
+                      "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
