@@ -39,6 +39,8 @@ PROGRAMS = {
     "bin-sweep": (CLUSTER_SIM, "--volume distribute2,bin,caches,read,defaults "
                   "--sweep 'mkdir d,create d/c,unlink d/c,create d/a,link d/a d/b:unlink d/b:client'"),
     "crash-sweep": (CLUSTER_SIM, "--volume distribute2,caches,read,defaults --sweep 'mkdir d:mknod d/a:crash'"),
+    "replica-sweep": (CLUSTER_SIM, "--volume replica2,caches,read,defaults "
+                      "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
     # For a fault that random histories do not show.
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
@@ -49,6 +51,8 @@ PROGRAMS = {
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
     "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
+    "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
+                      "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
