@@ -8,6 +8,7 @@
 #include "core/reply_attributes.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/disperse/group.h"
 
 namespace ashlar::disperse {
 
@@ -62,6 +63,18 @@ inline cluster::ChildSet with_prevailing_attributes(const cluster::Answers<Looku
     voters -= same;
   }
   return best;
+}
+
+/// Returns those of `children` whose attributes heal will keep. All qualify for a deleted file,
+/// because such a file is not healed.
+/// cost  1 round trip. Suspends.
+inline ChildSet choose_by_attributes(Group& group, const Call& caller, const InodePtr& inode,
+                                     ChildSet children) {
+  Call own{.pid = caller.pid};
+  const Answers<Lookup> answers =
+      group.wind_all(children, own, Lookup{.loc = Loc::of(inode), .xdata = request_attributes()});
+  if (succeeded(answers).empty()) return children;
+  return with_prevailing_attributes(answers, succeeded(answers), group.unverified());
 }
 
 }  // namespace ashlar::disperse

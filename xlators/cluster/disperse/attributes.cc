@@ -59,18 +59,6 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
       "the counter differed between bricks after an interrupted update; read it again");
 }
 
-/// Returns those of `children` whose attributes heal will keep. All qualify for a deleted file,
-/// because such a file is not healed.
-/// cost  1 round trip. Suspends.
-ChildSet choose_by_attributes(Group& group, const Call& caller, const InodePtr& inode,
-                              ChildSet children) {
-  Call own{.pid = caller.pid};
-  const Answers<Lookup> answers =
-      group.wind_all(children, own, Lookup{.loc = Loc::of(inode), .xdata = request_attributes()});
-  if (succeeded(answers).empty()) return children;
-  return with_prevailing_attributes(answers, succeeded(answers), group.unverified());
-}
-
 }  // namespace
 
 /// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1

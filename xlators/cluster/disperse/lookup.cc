@@ -216,10 +216,11 @@ Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr&
   Call own;
   Answers<Stat> answers(group_.size());
   ChildSet same;
-  const bool may_differ = good_bricks_.state(*held.inode()).has_dirty_attributes;
-  const std::size_t wanted = may_differ ? held.members().size() : group_.enough_to_agree();
-  for (ChildSet left = held.members(); !left.empty() && same.size() < wanted;) {
-    const std::size_t missing = wanted - same.size();
+  ChildSet left = held.members();
+  if (good_bricks_.state(*held.inode()).has_dirty_attributes)
+    left = choose_by_attributes(group_, own, held.inode(), left);
+  while (!left.empty() && same.size() < group_.enough_to_agree()) {
+    const std::size_t missing = group_.enough_to_agree() - same.size();
     const ChildSet asked =
         group_.choose(hedges_.prefer_fast(left, missing), missing, held.inode()->gfid());
     left -= asked;
