@@ -34,13 +34,16 @@ class TrialTest(unittest.TestCase):
                 self.assertIn(effect, marks)
                 self.assertEqual(symptoms, set())
 
-    def test_a_half_made_file_leaves_its_creation_in_doubt(self):
-        marks, symptoms = self.run_trial("distribute2 crash mknod", 2)
-        self.assertIn(ERROR, marks)
-        self.assertEqual(symptoms, {"other-gfid"})
+    def test_a_brick_settles_a_half_made_file_when_it_starts(self):
+        marks = set()
+        for point in (1, 2, 3):
+            reached, symptoms = self.run_trial("distribute2 crash mknod", point)
+            marks |= reached
+            self.assertEqual(symptoms, set())
+        self.assertIn("posix: a start removes an unfinished object", marks)
 
-    def test_a_lookup_restores_the_handle_that_a_rename_on_a_full_disk_has_lost(self):
-        marks, symptoms = self.run_trial("replica3 full rename-dir", 4)
+    def test_a_rename_on_a_full_disk_keeps_the_handle_of_its_directory(self):
+        marks, symptoms = self.run_trial("replica3 full rename-dir", 2)
         self.assertIn("a name meets a full disk", marks)
         self.assertEqual(symptoms, set())
 
