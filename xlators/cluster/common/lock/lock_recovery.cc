@@ -30,6 +30,12 @@ ChildSet SetLocks::live_holders(const LockedFd& locked) const {
   return group_.same_session(locked.holders, locked.sessions);
 }
 
+/// The children whose history would show another holder. A brick that never had the locks forgets
+/// such a holder when it restarts, so it must have been connected since they were last confirmed.
+ChildSet SetLocks::witnesses(const LockedFd& locked) const {
+  return group_.same_session(group_.up(), locked.confirmed_on) - locked.refusers;
+}
+
 std::vector<ChildSet> SetLocks::holders() const {
   std::vector<ChildSet> sets;
   for (const auto& [gfid, weak] : *files_)
@@ -60,8 +66,8 @@ bool SetLocks::confirm(LockedFd& locked) {
 void SetLocks::check_for_loss(LockedFd& locked) {
   if (locked.is_lost || locked.locks.empty() || locked.refusers.empty()) return;
   const ChildSet others = group_.all() - locked.refusers;
-  if (others.size() >= locked.refusers.size() && excludes_others(locked, others & locked.holders))
-    return;
+  const ChildSet usable = (others & locked.holders) | witnesses(locked);
+  if (others.size() >= locked.refusers.size() && excludes_others(locked, usable)) return;
   locked.is_lost = true;
   group_.log().warning(
       "too few bricks have kept a lock on <gfid:{}>; its file descriptor now fails with EBADFD, so "
@@ -75,6 +81,7 @@ void SetLocks::check_for_loss(LockedFd& locked) {
 bool SetLocks::has_quorum_kept(LockedFd& locked) {
   if (locked.locks.empty()) return true;
   const Held& lock = locked.locks.all().front();
+  const Sessions sessions = group_.sessions();
   ChildSet kept = live_holders(locked);
   for (const bool is_owner : {true, false}) {
     Call call{.pid = lock.pid,
@@ -88,7 +95,9 @@ bool SetLocks::has_quorum_kept(LockedFd& locked) {
     for (const std::size_t child : succeeded(answers))
       if (((*answers[child])->flock.type == Flock::unlock) != is_owner) kept.remove(child);
   }
-  return excludes_others(locked, kept & live_holders(locked));
+  if (!excludes_others(locked, kept & live_holders(locked))) return false;
+  locked.confirmed_on = sessions;
+  return true;
 }
 
 // --- Scheduling ---------------------------------------------------------------------------------
@@ -157,6 +166,9 @@ void SetLocks::recover(LockedFd& locked) {
     if (is_strict) locked.refusers = group_.all() - connected;
     keep_vote(locked, connected);
     check_for_loss(locked);
+    // A holder may fail before heal has created the file on these children.
+    if (is_certain(locked) && !witnesses(locked).contains(locked.lacking - locked.refusers))
+      has_quorum_kept(locked);
     for (const std::size_t child : group_.up() - live_holders(locked) - locked.lacking) {
       if (is_strict || locked.is_lost || seen != group_.generation()) break;
       const Result<Void> done = restore(locked, child, with_bad_fd.contains(child));
@@ -219,8 +231,8 @@ void SetLocks::keep_vote(LockedFd& locked, ChildSet connected) {
 }
 
 /// Makes the child a holder. A quorum that has the locks both before and after that overrules the
-/// brick's history. Without a quorum, the histories of all bricks must allow it: only a brick
-/// that had the locks remembers another holder across a restart. Suspends.
+/// brick's history. Without a quorum, that history decides if the child is a witness, or if all
+/// bricks are up to object. Suspends.
 Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad_fd) {
   using lock_restore::Proof;
   invariant(locked.file->busy_owners.empty(), "no lock changes while a brick gets its copy");
@@ -229,7 +241,8 @@ Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad
   };
   const std::uint32_t session = group_[child].session;
   const Proof proof = is_certain(locked) ? Proof::quorum : Proof::history;
-  const bool is_undisputed = group_.up() == group_.all() && locked.refusers.empty();
+  const bool is_undisputed =
+      witnesses(locked).contains(child) || (group_.up() == group_.all() && locked.refusers.empty());
   if (proof == Proof::quorum ? !has_quorum_kept(locked) : !is_undisputed) return unconfirmed();
   locked.holders.remove(child);
   locked.refusers.remove(child);
@@ -249,7 +262,7 @@ Result<Void> SetLocks::restore(LockedFd& locked, std::size_t child, bool has_bad
   }
   if (proof == Proof::quorum && !has_quorum_kept(locked)) return unconfirmed();
   invariant(is_undisputed || is_certain(locked),
-            "a brick gains a lock only on the word of a quorum of holders, or of all bricks");
+            "a brick gains a lock only from a quorum of holders, or by a complete history");
   locked.holders.add(child);
   locked.sessions[child] = session;
   return Void{};

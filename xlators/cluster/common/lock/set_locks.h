@@ -97,6 +97,8 @@ class SetLocks {
     bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
     ChildSet holders;             ///< The children that had all of `locks` on `sessions`.
     Sessions sessions;
+    /// The connections that existed when a quorum last confirmed the locks; see witnesses().
+    Sessions confirmed_on{};
     ChildSet refusers;  ///< They have refused a reclaim, and no quorum has overruled them yet.
     ChildSet lacking;   ///< They could not open the file at the last attempt.
     ChildSet leader;    ///< The only holder, if it had the thin arbiter's vote in `term`.
@@ -129,6 +131,7 @@ class SetLocks {
   Result<Lk::Reply> resend(std::size_t child, LockedFd& locked, const Held& lock, Dict xdata);
 
   // lock_recovery.cc: what follows a change of the connections
+  ChildSet witnesses(const LockedFd& locked) const;
   ChildSet live_holders(const LockedFd& locked) const;
   bool excludes_others(const LockedFd& locked, ChildSet children) const;
   bool is_certain(const LockedFd& locked) const;

@@ -129,6 +129,21 @@ TEST_P(SetLocksTest, BricksThatNeverHadALockDoNotStandInAfterItsLoss) {
   });
 }
 
+TEST_P(SetLocksTest, ALockOutlastsAFailureWhileItIsRestoredOnAnotherBrick) {
+  run_with_file(GetParam(), [&](App& a, App& b) {
+    Locker holder(a, 1), rival(b, 2);
+    const std::size_t count = volume.bricks.size(), third = count / 3;
+    for (std::size_t brick = 0; brick < third; ++brick) set_reachable("a", brick, false);
+    EXPECT_EQ(holder.set(Flock::write), Errno::ok);
+    network.refuse(volume.bricks[0].host + "@a", false);
+    while (bricks_with_lock_of(1, holder.fd->gfid()) == count - third)
+      this_fiber::sleep_for(round_trip / 4);
+    set_reachable("a", count - 1, false);
+    EXPECT_EQ(holder.write("one"), Errno::ok);
+    EXPECT_EQ(rival.set(Flock::write), Errno::again);
+  });
+}
+
 TEST_P(SetLocksTest, ARequestAwaitsTheReleaseThatFollowsAFlush) {
   run_with_file(GetParam(), [&](App& a, App& b) {
     use_fast_network();
