@@ -148,6 +148,16 @@ std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const Graph
   return options;
 }
 
+std::optional<OptionMap> name_records_options(const XlatorSpec&, const GraphSpec& spec,
+                                              const Arguments&) {
+  const XlatorSpec* posix = find_type(spec, "storage/posix");
+  if (!posix || !posix->options.contains("directory")) return {};
+  const OptionMap& storage = posix->options;
+  const auto wanted = storage.find("ashlar.atomic-names");
+  if (wanted == storage.end() || option_text::parse_bool(wanted->second) != true) return {};
+  return OptionMap{{"directory", storage.at("directory")}};
+}
+
 /// A mount that bypasses the page cache wants every read to reach the bricks.
 std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind, const GraphSpec&,
                                                  const Arguments& arguments) {
@@ -200,6 +210,9 @@ std::span<const ImplicitXlator> implicit_xlators() {
        .anchor_type = "features/index",
        .options = &brick_delegation_options,
        .lost_without_anchor = "the brick gives no delegations"},
+      {.type = "features/name-records",
+       .anchor_type = "features/delegations",
+       .options = &name_records_options},
 
       // Clients.
       {.type = "performance/delegations",

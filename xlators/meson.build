@@ -43,6 +43,7 @@ subdir('pass-through')
 if not minimal
   subdir('features/shard')
   subdir('features/recycle')
+  subdir('features/name-records')
   subdir('features/georep')
   subdir('features/georep-receiver')
   subdir('features/snapview-client')

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
+#include "protocol/brick/held_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
@@ -24,6 +25,7 @@
 #include "protocol/journal.h"
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
+#include "protocol/names/name_votes.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
@@ -75,6 +77,9 @@ inline constexpr auto table = [] {
       {georep::ipc::promote, "promote secondary", own_process},
       {georep::ipc::salvage, "salvage secondary", own_process},
       {georep::ipc::status, "worker status", own_process},
+      {held_files::hold_ipc, "hold file", own_process},
+      {held_files::release_ipc, "release file", own_process},
+      {held_files::purge_ipc, "purge unlinked files", own_process},
       {journal::read_ipc, "read journal", trusted_client},
       {journal::scan_ipc, "scan for changes", trusted_client},
       {journal::status_ipc, "journal status", trusted_client},
@@ -89,6 +94,10 @@ inline constexpr auto table = [] {
       {lost_writes::known_crash_ipc, "query known crash", own_process},
       {mapped_writes::hold_ipc, "hold lock delegation", own_process},
       {mapped_writes::release_ipc, "release lock delegation", own_process},
+      {name_votes::hello_ipc, "begin name session", any_client},
+      {name_votes::propose_ipc, "propose outcome", any_client},
+      {name_votes::notify_ipc, "report outcomes", any_client},
+      {name_votes::list_ipc, "list name records", any_client},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
       {recovery_keys::begin_period_ipc, "begin period", own_process},

@@ -26,6 +26,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
   --volume NAME         a configuration such as 2x3+redundancy,read,bin; by default each seed draws one
   --layout NAME         draws only the guarantee and the features
   --with TEXT           skips the seeds whose configuration lacks this text; + stands for disk faults
+  --add FEATURE         adds a feature to each configuration, and skips those that cannot have it
   --layouts             lists the layouts
   --sweep SETUP:OPERATION:FAULT[+heal][:POINT]
                         runs one operation on --volume, with the fault at that point or at each
@@ -40,7 +41,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
 )";
 
 struct Request {
-  std::optional<std::string> volume, layout;
+  std::optional<std::string> volume, layout, added;
   std::string text;
   std::vector<std::string> sweeps;
   unsigned long long first = 1, last = 20, times = 1, schedule = 0;
@@ -60,6 +61,8 @@ bool parse_value(const std::string& word, const char* value, Request& request) {
     request.volume = value;
   } else if (word == "--layout") {
     request.layout = value;
+  } else if (word == "--add") {
+    request.added = value;
   } else if (word == "--with") {
     request.text = value;
   } else if (word == "--sweep") {
@@ -175,7 +178,8 @@ int run_all(Request request, const char* program) {
     Result<sim::Shape> shape =
         request.volume ? sim::parse_shape(*request.volume) : sim::draw_shape(seed, request.layout);
     if (!shape) return reject(shape.error().detail);
-    if (shape->name.find(request.text) == std::string::npos) continue;
+    if (request.added) shape = sim::parse_shape(shape->name + "," + *request.added);
+    if (!shape || shape->name.find(request.text) == std::string::npos) continue;
     const sim::Plan plan{*std::move(shape), seed, request.schedule, request.skipped,
                          request.wants_trace};
     const sim::Outcome outcome =

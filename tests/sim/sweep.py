@@ -24,6 +24,7 @@ from sweep_plan import LAYOUTS, Series, series_of
 
 EXPECTED = Path(__file__).resolve().parent / "sweep/expected.txt"
 LOGGED = "sweep: the operation is logged"
+RECORDED = {"names: all bricks record a change", "names: a quorum votes for a change"}
 
 Trial = dict[str, Any]
 Results = dict[Series, list[Trial]]
@@ -106,6 +107,8 @@ def objections(program: Path, results: Results, expected: dict[Failure, str]) ->
             yield f"ineffective: {' '.join(series)} has met no fault"
         elif series.volume.endswith(",write") and LOGGED not in trials[-1]["marks"]:
             yield f"ineffective: {' '.join(series)} has used no write delegation"
+        elif series.volume.endswith(",atomic") and RECORDED.isdisjoint(trials[-1]["marks"]):
+            yield f"ineffective: {' '.join(series)} has left no record of a change"
 
 
 def check(layout: str, plan: list[Series], options: argparse.Namespace) -> bool:

@@ -94,6 +94,11 @@ class Series(NamedTuple):
 # The files of these volumes are created with further xattrs, between which a brick can die.
 CREATIONS = {"stripe": "stripe", "distribute2": "distribute2,shard"}
 
+# These layouts repeat the changes of names with features/name-records.
+ATOMIC = ("replica2", "replica3", "arbiter", "2x3", "disperse3", "disperse6")
+OF_NAMES = [name for name, (_, operation) in OPERATIONS.items()
+            if operation.split()[0] in ("create", "mknod", "symlink", "mkdir", "link", "unlink", "rmdir", "rename")]
+
 
 def series_of(name: str) -> Iterator[Series]:
     layout = LAYOUTS[name]
@@ -103,6 +108,8 @@ def series_of(name: str) -> Iterator[Series]:
                 if layout.has_subvolumes or operation in OF_ANY_VOLUME)
 
     yield from combine(name, layout.faults, OPERATIONS)
+    if name in ATOMIC:
+        yield from combine(f"{name},atomic", layout.faults, OF_NAMES)
     if name in CREATIONS:
         yield Series(CREATIONS[name], "crash", "create")
     for feature, operations in FEATURES.items():

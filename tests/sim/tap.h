@@ -9,6 +9,7 @@
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/fops/effects.h"
 #include "protocol/index_keys.h"
+#include "protocol/names/name_votes.h"
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/process.h"
 #include "tests/sim/trace.h"
@@ -81,6 +82,8 @@ class Tap final : public EveryFopXlator<Tap> {
         if (key.text().starts_with(compound_keys::count) &&
             changes_value(XattropFlags::add32, operand))
           return true;
+    if constexpr (std::same_as<F, Ipc>)
+      return op.op == name_votes::propose_ipc || op.op == name_votes::notify_ipc;
     if constexpr (ChangesObject<F>) return is_change(op);
     return ChangesNames<F> || std::same_as<F, Fsync>;
   }

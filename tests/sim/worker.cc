@@ -375,7 +375,7 @@ void Worker::rename(const std::string& from, const std::string& to) {
   if (new_place->stat && new_place->stat->is_dir() != is_dir)
     return refused(step, is_dir ? Errno::notdir : Errno::isdir, what);
   // Heal can keep both names in a replica or disperse set (docs/reference/guarantees.md).
-  const bool may_keep_both = cluster_.shape().has_redundancy();
+  const bool may_keep_both = cluster_.shape().may_keep_both_names();
   const steps::Name old_name{old_place->loc.pargfid(), from}, name{new_place->loc.pargfid(), to};
   const Step sent = steps::in_directories(old_name, name, steps::rename);
   const Step half = steps::in_directories(old_name, name, steps::rename_half);

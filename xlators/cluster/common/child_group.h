@@ -38,6 +38,18 @@ class FdLocks {
   virtual bool confirm() = 0;
 };
 
+/// A brick rejects the requests that meet an undecided change of names. NameAgreement implements
+/// the client's response. Both functions may suspend.
+class UndecidedNames {
+ public:
+  virtual ~UndecidedNames() = default;
+  /// Adds the outcomes that the child does not know yet to a request.
+  virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names) = 0;
+  /// If the error is such a rejection, decides the changes and returns true. `previous` is empty at
+  /// first, and lets it recognize a request that makes no progress.
+  virtual Result<bool> resolve(const Error& refusal, std::string& previous) = 0;
+};
+
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
 /// file is not open.
 struct OpenFd final : Slot {
@@ -162,7 +174,8 @@ class ChildGroup {
     // A POSIX lock can wait for months, and its request moves on to other children.
     const bool may_wait = std::same_as<F, Lk> && may_wait_for_others(op);
     const SessionsInUse in_use = may_wait ? nullptr : use_sessions(call);
-    Result<typename F::Reply> reply = children_[child].xlator->fop(call, op);
+    Result<typename F::Reply> reply = undecided_names ? send_when_decided(child, call, op)
+                                                      : children_[child].xlator->fop(call, op);
     if (!reply) log_disk_error(child, F::name, reply.error());
     return reply;
   }
@@ -281,6 +294,7 @@ class ChildGroup {
   FdPtr make_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
                 std::array<FdPtr, children_max> fds) const;
 
+  UndecidedNames* undecided_names = nullptr;  ///< Null unless changes of names are atomic.
   /// If it is set, make_fd() calls it. Must not suspend.
   std::function<void(Fd&)> on_new_fd;
   /// The leases that applications hold, by file and lease ID. No reconnect restores them.
@@ -295,6 +309,22 @@ class ChildGroup {
   bool examines_answers_ = false;
 
  private:
+  /// The request stays on its connection, because its caller may hold locks there. Suspends.
+  template <class F>
+  Result<typename F::Reply> send_when_decided(std::size_t child, Call& call, const F& op) {
+    const std::uint32_t session = children_[child].session;
+    for (std::string previous;;) {
+      F copy = op;
+      undecided_names->prepare(child, copy.xdata,
+                               EntryWriteOrPut<F> || AnyOf<F, Lookup, Readdir, Readdirp>);
+      if (children_[child].session != session) return raise(Errno::notconn);
+      Result<typename F::Reply> reply = children_[child].xlator->fop(call, copy);
+      if (reply) return reply;
+      TRY(const bool is_resolved, undecided_names->resolve(reply.error(), previous));
+      if (!is_resolved) return reply;
+    }
+  }
+
   /// A child that crashed reports once that it has lost unsynced changes. If the children that had
   /// all of them can restore them, recovery and heal repair that child, and the report must not put
   /// it behind again. Otherwise the changes are lost, and the success of a child in

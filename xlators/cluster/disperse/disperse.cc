@@ -25,6 +25,7 @@ Result<Void> Disperse::init() {
   hedges_.set_enabled(options_.hedges_reads);
   log_.debug("{}+{} fragments, coded with {}", group_.needed(), options_.redundancy,
              group_.codec().variant());
+  if (options_.has_atomic_names) name_agreement_.enable(options_.is_heal_daemon);
   status_.start(nursery_);
   if (options_.is_heal_daemon) daemon_.start();
   return Void{};
@@ -33,6 +34,7 @@ Result<Void> Disperse::init() {
 void Disperse::catch_up() {
   locks_.close_all();
   locks_.await_released();
+  name_agreement_.catch_up();
 }
 
 void Disperse::fini() {

@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/heal/background_heals.h"
 #include "xlators/cluster/common/lagging_children.h"
 #include "xlators/cluster/common/lock/set_locks.h"
+#include "xlators/cluster/common/names/name_attempt.h"
 #include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/group_commit.h"
@@ -213,6 +214,9 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   void child_changed(std::size_t child, bool is_up);
   bool needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const;
 
+  // transaction/late_blame.cc
+  Result<Void> blame_for_name_change(const name_votes::Effect& effect, ChildSet done);
+
   // heal/commands.cc
   std::optional<Result<DictReply>> answer_heal_question(Call& call, const InodePtr& inode,
                                                         std::string_view wanted, const Dict& xdata);
@@ -242,6 +246,11 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
       nursery_,
       {.is_enough = [this](ChildSet children, Inode&) { return group_.is_enough(children); },
        .is_quorum = [this](ChildSet children, Inode&) { return group_.is_enough(children); }}};
+  NameAgreement name_agreement_{
+      group_,
+      nursery_,
+      {.is_quorum = [this](ChildSet children) { return group_.is_enough(children); },
+       .blame_others = std::bind_front(&Disperse::blame_for_name_change, this)}};
   cluster::PartialOpens partial_opens_{group_, nursery_};
   LaggingChildren lagging_{
       group_,

@@ -323,7 +323,8 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   // An existing lock describes the earlier object with this gfid.
   if (const InodePtr former = again ? inodes().find(*again) : InodePtr())
     locks_.close_and_wait(*former);
-  Result<typename F::Reply> reply = lock_and_change(call, op, is_sent);
+  Result<typename F::Reply> reply =
+      NameAttempt::repeat_if_overruled([&] { return lock_and_change(call, op, is_sent); });
   if constexpr (NewEntryOrPut<F>)
     if (reply && again) index_recreated(call, inodes().intern(reply->stat));
   if constexpr (AnyOf<F, Rename, Unlink>)
@@ -368,6 +369,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
 
   const std::uint64_t asked_at = good_bricks_.epoch();
   add_initial_xattrs(group_, targets, request);
+  NameAttempt attempt(name_agreement_, targets, request.xdata);
   HeldLockPtr created;
   if constexpr (std::same_as<F, Create>)
     created = locks_.request_with_create(request, targets, call);
@@ -376,19 +378,34 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if constexpr (std::same_as<F, Create>)
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();
-  if (!group_.is_quorum(done)) {
+  const auto confirm = [&] {
+    return for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); });
+  };
+  const auto fail_in_doubt = [&](const Error& error) {
+    (void)for_changed([](HeldLock& held) -> Result<Void> {
+      held.leave_in_doubt(ChangeType::entry);
+      return Void{};
+    });
+    return std::unexpected(error);
+  };
+  if (attempt.observe(answers)) {
+    const auto decides = [&](ChildSet refusers) { return group_.is_quorum(refusers); };
+    const Result<Void> ready = group_.is_quorum(done)
+                                   ? confirm()
+                                   : std::unexpected(judge_failure(group_, answers, decides).error);
+    const Result<Void> decided =
+        ready ? attempt.commit(done) : std::unexpected(attempt.abort(ready.error()));
+    if (!decided) return fail_in_doubt(decided.error());
+  } else if (group_.is_quorum(done)) {
+    TRY_VOID(confirm());
+  } else {
     const FailedChange failure = judge_name_change(group_, answers);
     if (failure.outcome == FailedChange::Outcome::unchanged ||
         roll_back_names(group_, call, op, answers))
       return std::unexpected(failure.refusers.empty() ? group_.relevant_error(answers)
                                                       : failure.error);
-    (void)for_changed([](HeldLock& held) -> Result<Void> {
-      held.leave_in_doubt(ChangeType::entry);
-      return Void{};
-    });
-    return std::unexpected(failure.error);
+    return fail_in_doubt(failure.error);
   }
-  TRY_VOID(for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); }));
 
   const std::size_t replier =
       group_.choose_one(agreeing(answers, done), directories.front().directory->gfid());

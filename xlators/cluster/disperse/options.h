@@ -28,6 +28,7 @@ struct Options {
   std::string cpu_extensions = "auto";
   std::uint32_t heal_window = 32;
   bool heals_at_once = true;
+  bool has_atomic_names = false;
   bool optimistic = true;
   bool parallel_writes = true;
   std::uint32_t stripe_cache = 4;
@@ -71,6 +72,8 @@ struct Options {
       key("self-heal-window-size", &Options::heal_window,
           "Blocks of 128 KiB that a heal locks and rebuilds at a time")
           .range(1, 1024),
+      key("ashlar.atomic-names", &Options::has_atomic_names,
+          "For tests: agree on each change of names with the bricks that keep records"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal small files, and directories that lack few names, under a single lock"),
       key("optimistic-change-log", &Options::optimistic,

@@ -5,7 +5,7 @@ replicate_sources = files(
   'heal/client_heal.cc', 'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/healer.cc',
   'heal/in_doubt.cc', 'heal/info.cc', 'heal/metadata.cc', 'heal/name.cc', 'heal/paths.cc', 'heal/small_file.cc',
   'heal/split_brain.cc', 'heal/unreadable.cc', 'heal/verify.cc',
-  'transaction/held_lock.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
+  'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
   'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
   'heal/events.cc',
   'transaction/copy_range.cc',

@@ -45,6 +45,7 @@ struct Options {
   std::uint32_t heal_threads = 4;
   std::uint32_t heal_queue_length = 1024;
   bool heals_at_once = true;
+  bool has_atomic_names = false;
   std::string locking_scheme = "full";
   bool full_lock = true;
   bool granular_entry_heal = false;
@@ -134,6 +135,8 @@ struct Options {
           .range(1, 64),
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")
           .range(1, 655536),
+      key("ashlar.atomic-names", &Options::has_atomic_names,
+          "For tests: agree on each change of names with the bricks that keep records"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal a small file's data and attributes under a single lock"),
       key("locking-scheme", &Options::locking_scheme, "full or granular").one_of("full|granular"),

@@ -40,7 +40,7 @@ Replicate::Replicate(Setup setup, Options options)
       group_(*this, replicas_among(children(), options_)),
       replicas_(group_),
       locks_(group_, replicas_, nursery_),
-      engine_{group_, locks_, replicas_, pending_heal_, clean_, writes_},
+      engine_{group_, locks_, replicas_, pending_heal_, clean_, writes_, name_agreement_},
       healer_(engine_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
@@ -63,6 +63,8 @@ Result<Void> Replicate::init() {
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
   replicas_.on_pending_heal = [this](std::size_t child) { clean_.remove(child); };
+  if (options_.has_atomic_names && group_.thin_arbiter() == nullptr && !options_.has_trash)
+    name_agreement_.enable(options_.is_heal_daemon);
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
@@ -75,6 +77,7 @@ Result<Void> Replicate::init() {
 void Replicate::catch_up() {
   locks_.close_all();
   locks_.await_released();
+  name_agreement_.catch_up();
 }
 
 void Replicate::fini() {

@@ -111,7 +111,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     if constexpr (AnyOf<F, Unlink, Truncate, Ftruncate>)
       if (options_.has_trash) describe_file_for_trash(call, op);
-    Result<typename F::Reply> reply = Transaction<F>(engine_, call, op).run();
+    const auto attempt = [&] { return Transaction<F>(engine_, call, op).run(); };
+    Result<typename F::Reply> reply = NameAttempt::repeat_if_overruled(attempt);
     if constexpr (std::same_as<F, Rmdir>)
       if (reply) locks_.record_rmdir();
     if constexpr (Counts<F>)
@@ -120,7 +121,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
     if constexpr (std::same_as<F, Unlink>)
       if (!reply && reply.error() == Errno::busy && has_condition(op.xdata) &&
           heal_file_mode(call, op.loc))
-        return Transaction<F>(engine_, call, op).run();
+        return NameAttempt::repeat_if_overruled(attempt);
     return reply;
   }
   template <InodeRead F>
@@ -168,6 +169,9 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   };
   Result<Lookup::Reply> reply_from(const Answers<Lookup>& answers, const ReplicaStates& seen,
                                    const Readable& readable, const Sources& sources);
+
+  // transaction/late_blame.cc
+  Result<Void> blame_for_name_change(const name_votes::Effect& effect, ChildSet done);
 
   // recheck.cc
   void recheck_blame(const Call& call, const InodePtr& inode);
@@ -254,6 +258,14 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   GoodReplicas replicas_;
   EagerLocks locks_;
   WriteSender writes_{group_};
+  NameAgreement name_agreement_{
+      group_,
+      nursery_,
+      {.is_quorum =
+           [this](ChildSet children) {
+             return !children.empty() && group_.quorum().is_met(children);
+           },
+       .blame_others = std::bind_front(&Replicate::blame_for_name_change, this)}};
   Engine engine_;
   Healer healer_;
   HealDaemon daemon_;

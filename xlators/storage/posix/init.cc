@@ -74,7 +74,8 @@ Result<Void> Posix::init() {
                         .checksum_generation = generation,
                         .now_s = [own = &lane()] { return own->wall_time().sec; },
                         .has_gfid2path = options.gfid2path,
-                        .has_pgfid = options.update_link_count_parent},
+                        .has_pgfid = options.update_link_count_parent,
+                        .may_hold_files = options.has_atomic_names},
                        log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));

@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "protocol/brick/held_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
@@ -74,7 +75,7 @@ void Posix::track_unlinked(Inode& inode, Object& object) {
 
 void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
   // open_fds() still counts the fd that is being released.
-  if (!object.is_unlinked || inode.open_fds() > 1) {
+  if (!object.is_unlinked || object.is_held || inode.open_fds() > 1) {
     if (descriptor) close_later(std::make_shared<const Descriptor>(std::move(descriptor)));
     return;
   }
@@ -165,7 +166,7 @@ LastNameRemoval::~LastNameRemoval() {
 
 void LastNameRemoval::confirm() {
   is_confirmed_ = true;
-  if (!object_) return;
+  if (!object_ || object_->is_held) return;
   posix_.brick_->changes().remove(object_->gfid());
   posix_.brick_->undo_logs().remove(object_->gfid());
 }
@@ -246,6 +247,7 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (clones::is_query(op)) return report_clone_support(call, op);
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == salvage::control_ipc) return serve_salvage(op);
+  if (op.op >= held_files::hold_ipc && op.op <= held_files::purge_ipc) return serve_held_files(op);
   if (op.op == lag::probe_disk_ipc) return await_disk_progress();
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
   if (lost_writes::is_query(op) || op.op == lost_writes::make_final_ipc)

@@ -64,6 +64,7 @@ class Object final : public Slot {
   /// data of one version with the xattrs of another.
   std::atomic<std::uint32_t> versioned_writes = 0;
   ChangeCounter xattr_changes;
+  std::atomic<bool> is_held = false;  ///< See protocol/brick/held_files.h.
 
   // On the lane.
   SharedFd fd;                              ///< See FdCache.
@@ -432,6 +433,8 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Records that the object is in the unlink directory. Removes it if its last fd is closed
   /// already.
   void track_unlinked(Inode& inode, Object& object);
+  Result<Ipc::Reply> serve_held_files(const Ipc& op);
+  Result<Void> purge_unlinked();
   /// As clear_dying, for an object that was in the unlink directory.
   void clear_unlinked(Object& object) { object.is_dying = object.is_unlinked = false; }
   /// Closes all cached descriptors and forgets all inode numbers.

@@ -9,6 +9,7 @@
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/mode_change.h"
+#include "xlators/cluster/common/names/name_attempt.h"
 #include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_replicas.h"
@@ -29,6 +30,7 @@ struct Engine {
   ChildSet& pending_heal;  ///< The children that are known to have pending heals.
   const ChildSet& clean;   ///< The children that have reported an empty heal index.
   WriteSender& writes;
+  NameAgreement& name_agreement;
 };
 
 /// One change on all children. Once it is acknowledged, it survives every failure that the quorum
@@ -51,6 +53,7 @@ class Transaction {
         pending_heal_(engine.pending_heal),
         clean_(engine.clean),
         writes_(engine.writes),
+        name_agreement_(engine.name_agreement),
         call_(call),
         op_(op) {}
 
@@ -287,6 +290,7 @@ class Transaction {
     if (!is_quorum(targets)) return group_.raise(Errno::notconn);
     is_sent_ = true;
     F op = request();
+    if constexpr (EntryWriteOrPut<F>) attempt_.emplace(name_agreement_, targets, op.xdata);
     if constexpr (AnyOf<F, Create, Mkdir>) {
       return create_with_locks(op, targets);
     } else {
@@ -490,6 +494,8 @@ class Transaction {
     const ChildSet ok = full_successes<F>(answers);
     ChildSet behind = (succeeded(answers) - ok) | failed(answers);
     record_effects(answers, ok);
+    if constexpr (EntryWriteOrPut<F>)
+      if (attempt_->observe(answers)) return decide(answers, ok, behind);
     if (!failed(answers).empty()) {
       const auto [outcome, refusers, error] = judge_failure(group_, answers, [&](ChildSet alike) {
         return !DataChange<F> && alike.size() * 2 > voters() && is_quorum(alike);
@@ -528,8 +534,34 @@ class Transaction {
       leave_in_doubt();
       return uncertain(group_, op_, answers, safe.error());
     }
+    return acknowledge(answers, ok);
+  }
+
+  /// As evaluate(), for a change of names that the bricks can roll back. After a failure the
+  /// directories stay dirty, because their times differ.
+  Result<Reply> decide(Answers<F>& answers, ChildSet ok, ChildSet behind) {
+    const Result<Void> ready = prepare_commit(answers, ok, behind);
+    const Result<Void> decided =
+        ready ? attempt_->commit(ok) : std::unexpected(attempt_->abort(ready.error()));
+    if (decided) return acknowledge(answers, ok);
+    leave_in_doubt();
+    return std::unexpected(decided.error());
+  }
+
+  Result<Void> prepare_commit(const Answers<F>& answers, ChildSet ok, ChildSet behind) {
+    const ChildSet denied = failed_with(answers, Errno::acces) | failed_with(answers, Errno::perm);
+    if (is_rightly_denied(denied, ok)) return std::unexpected(answers[denied.front()]->error());
+    if (is_quorum(ok) && is_on_good_replicas(ok)) return record_failures(answers, ok, behind);
+    const auto decides = [&](ChildSet alike) {
+      return is_quorum(alike) && has_good_replica(alike);
+    };
+    return std::unexpected(judge_failure(group_, answers, decides).error);
+  }
+
+  Result<Reply> acknowledge(Answers<F>& answers, ChildSet ok) {
     if constexpr (!std::same_as<F, Fsync>) record_missed_change(ok);
-    Result<Reply> reply = merge(answers, ok & members());
+    // The vote for a change of names can outlast the members.
+    Result<Reply> reply = merge(answers, is_quorum(ok & members()) ? ok & members() : ok);
     if constexpr (NewEntryOrPut<F> || std::same_as<F, Link>)
       if (reply) report_layout_refusals<F>(answers, *reply);
     return reply;
@@ -766,10 +798,12 @@ class Transaction {
   ChildSet& pending_heal_;
   const ChildSet& clean_;
   WriteSender& writes_;
+  NameAgreement& name_agreement_;
   Call& call_;
   F& op_;
   std::vector<EagerLocks::LockRef> refs_;
   std::optional<SetattrWithLock> with_lock_;
+  std::optional<NameAttempt> attempt_;
   ChildSet behind_;           ///< The children that were stale at the last assessment.
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;

@@ -159,6 +159,7 @@ struct BrickConfig {
   std::optional<std::uint32_t> checksum_generation;
   std::function<std::int64_t()> now_s = {};      ///< Returns the seconds since 1970, on any thread.
   bool has_gfid2path = true, has_pgfid = false;  ///< The kinds of back references that it keeps.
+  bool may_hold_files = false;                   ///< See protocol/brick/held_files.h.
 };
 
 /// The only name of a file, which a request is about to remove or replace.
@@ -254,10 +255,11 @@ class Brick {
   /// Frees a file in the unlink directory, or moves it to salvage if a repair has removed it.
   void release_unlinked(const Gfid& gfid) const;
   /// Gives a name and a handle back to a file that was unlinked while open. Linkto files stay
-  /// unlinked, because their data is elsewhere.
+  /// unlinked except in a rollback, because their data is elsewhere.
   /// cost  6 syscalls and 1 for each name that the file had; 1 if there is no such file
   /// errors  noent: there is no such file · exist: the name, or the handle, is taken
-  Result<Void> relink(const Gfid& gfid, int dirfd, const std::string& name) const;
+  Result<Void> relink(const Gfid& gfid, int dirfd, const std::string& name,
+                      bool is_rollback = false) const;
   /// Removes a directory's handle if it points to (parent, name). cost  2 syscalls
   Errno remove_directory_handle(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
   /// errors  noent: no handle · inval: not the handle of a directory
@@ -317,6 +319,6 @@ class Brick {
 /// errors  the first one that occurred; the removal continues after an error
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing,
-                  std::initializer_list<std::string_view> spared = {});
+                  const std::vector<std::string>& spared = {});
 
 }  // namespace ashlar::posix

@@ -6,6 +6,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "protocol/brick/held_files.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/quota/saved_count.h"
 #include "xlators/storage/posix/backend/backend.h"
@@ -232,10 +233,21 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +
                                          because(loaded.error().code) +
                                          "; repair the file system or remove that directory");
+  std::vector<std::string> spared = {std::string(Epochs::file_name),
+                                     std::string(RecentIndex::marker_name),
+                                     std::string(quota::saved_count_name)};
+  if (config_.may_hold_files) {
+    TRY(const auto entries, list_directory(".", unlink_.get()));
+    // A file with a further link has not lost its name.
+    for (const std::string& entry : entries)
+      if (struct stat st;
+          entry.starts_with(held_files::log_prefix) ||
+          (Gfid::parse(entry) && Node::of_name(unlink_.get(), entry).stat(st) == Errno::ok &&
+           st.st_nlink == 1))
+        spared.push_back(entry);
+  }
   // These files were unlinked while open when the brick went down. No client has them open now.
-  const Errno cleaned =
-      remove_tree(unlink_.get(), ".", false, {},
-                  {Epochs::file_name, RecentIndex::marker_name, quota::saved_count_name});
+  const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, spared);
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",
               path(), describe(cleaned));

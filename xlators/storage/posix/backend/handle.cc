@@ -226,11 +226,12 @@ void Brick::release_unlinked(const Gfid& gfid) const {
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick
 /// empties the unlink directory when it starts.
-Result<Void> Brick::relink(const Gfid& gfid, int dirfd, const std::string& name) const {
+Result<Void> Brick::relink(const Gfid& gfid, int dirfd, const std::string& name,
+                           bool is_rollback) const {
   const Node unlinked_file = unlinked(gfid);
   struct stat st;
   if (const Errno found = unlinked_file.stat(st); found != Errno::ok) return fail(found);
-  if (is_linkto(st)) return fail(Errno::noent);
+  if (is_linkto(st) && !is_rollback) return fail(Errno::noent);
   remove_all_back_refs(unlinked_file);
   if (::linkat(unlinked_file.dirfd(), unlinked_file.name(), dirfd, name.c_str(), 0) != 0)
     return fail(last_errno());

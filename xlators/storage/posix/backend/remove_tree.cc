@@ -22,7 +22,7 @@ OpenDir open_below(int dirfd, const char* name) { return open_dir_stream(name, d
 // Depth first with an explicit stack, because a tree may be too deep for recursion on a fiber.
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
                   const std::function<void(int, const char*, const struct stat&)>& removing,
-                  std::initializer_list<std::string_view> spared) {
+                  const std::vector<std::string>& spared) {
   Errno first_error = Errno::ok;
   auto keep_first_error = [&first_error](long outcome) {
     if (outcome < 0 && first_error == Errno::ok && errno != ENOENT) first_error = last_errno();

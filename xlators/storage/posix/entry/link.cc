@@ -157,7 +157,8 @@ Result<Link::Reply> Posix::serve(Call& call, Link& op) {
     const Gfid gfid = file.gfid();
     const NameChange change(*brick_, {{gfid, parent.gfid(), op.to.name}});
     if (call.pid == pids::self_heal) {
-      const Result<Void> named = brick_->relink(gfid, parent.fd(), op.to.name);
+      const Result<Void> named =
+          brick_->relink(gfid, parent.fd(), op.to.name, file.object().is_held);
       is_relinked = named.has_value();
       if (!named && named.error().code != Errno::noent) return fail(named.error().code, name());
     }

@@ -115,6 +115,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   const bool is_last = victim.object && !victim.is_linked_elsewhere();
   LastNameRemoval removal(*this, is_last ? victim.object : nullptr);
   victim.is_open = victim.inode && victim.inode->open_fds() > 0;
+  const bool is_kept = victim.is_open || (victim.object && victim.object->is_held);
   removal_log_.add_if_internal(call, op, lane().now());
   auto act = [&]() -> Result<Void> {
     Node node = Node::of_name(parent.fd(), op.loc.name);
@@ -129,8 +130,8 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     const NameChange change(*brick_, {{victim.gfid, parent.gfid(), op.loc.name}});
     const auto remove_name = [&] { return ::unlinkat(parent.fd(), op.loc.name.c_str(), 0); };
     if (has_handle && !victim.is_linked_elsewhere()) {
-      const LastName file{Node::of_name(parent.fd(), op.loc.name), victim.gfid, victim.st,
-                          victim.is_open, salvage::is_repair(call, op.xdata)};
+      const LastName file{Node::of_name(parent.fd(), op.loc.name), victim.gfid, victim.st, is_kept,
+                          salvage::is_repair(call, op.xdata)};
       const Errno removed = brick_->remove_last_name(file, log_, remove_name);
       if (removed != Errno::ok) return fail(removed, name());
     } else if (remove_name() != 0) {
@@ -164,7 +165,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
   };
   TRY_VOID(offload_brief(act));
   if (is_last && !victim.is_linked_elsewhere()) {
-    if (victim.is_open) track_unlinked(*victim.inode, *victim.object);
+    if (is_kept) track_unlinked(*victim.inode, *victim.object);
   } else if (victim.object) {
     queue_if_dirty(*victim.inode, *victim.object);
   }

@@ -18,7 +18,7 @@ struct Operand {
   bool exists = false;
   struct stat st{};
   Gfid gfid;             ///< Null when it has none.
-  bool is_open = false;  ///< Of a file that loses its last name.
+  bool is_open = false;  ///< A file that loses its last name is open or held.
   bool is_dir() const { return S_ISDIR(st.st_mode); }
   std::uint32_t user_links() const {
     return static_cast<std::uint32_t>(st.st_nlink > 0 && !is_dir() ? st.st_nlink - 1 : st.st_nlink);
@@ -274,7 +274,8 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   if (victim.exists && victim.gfid != source.gfid && !victim.gfid.is_null() &&
       (victim.is_dir() || victim.user_links() <= 1))
     replaced = inodes().intern(victim.gfid, victim.st.st_mode);
-  victim.is_open = replaced && !victim.is_dir() && replaced->open_fds() > 0;
+  victim.is_open =
+      replaced && !victim.is_dir() && (replaced->open_fds() > 0 || object_of(*replaced).is_held);
   RenamePlan plan{*brick_, settings,    log_,      call,   op,     from_dir,
                   to_dir,  from.gfid(), to.gfid(), source, victim, object};
   LastNameRemoval removal(*this, replaced ? &object_of(*replaced) : nullptr);

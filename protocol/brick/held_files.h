@@ -1,0 +1,22 @@
+// How features/name-records has storage/posix keep a file whose removal may be rolled back.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "core/keys.h"
+
+namespace ashlar::held_files {
+
+/// A held file that loses its last name stays in .glusterfs/unlink, as an open file does, and a LINK
+/// of self-heal restores it. The requests name it under `gfid_key`. The sender keeps its inode.
+inline constexpr std::uint32_t hold_ipc = 0x41484601, release_ipc = 0x41484602;
+inline constexpr KeyName gfid_key{"ashlar.held-file"};
+/// After a start: frees the unlinked files that have not been held again.
+inline constexpr std::uint32_t purge_ipc = 0x41484603;
+
+/// The names of the log files begin with this. They are in .glusterfs/unlink too, so a program that
+/// serves the brick without keeping the log removes them.
+inline constexpr std::string_view log_prefix = "name-records.";
+
+}  // namespace ashlar::held_files

@@ -1,0 +1,136 @@
+// Decides a change of names with Paxos, in which the bricks are the acceptors.
+#include "xlators/cluster/common/names/name_agreement.h"
+
+#include <chrono>
+#include <mutex>
+
+#include "core/reached.h"
+#include "xlators/cluster/common/failed_change.h"
+
+namespace ashlar::cluster {
+
+void NameAgreement::enable(bool collects) {
+  const ChildSet half = ChildSet::first_of(group_.size() / 2);
+  if (rules_.is_quorum(half) && rules_.is_quorum(group_.all() - half)) return;
+  group_.undecided_names = this;
+  if (!collects) return;
+  nursery_.spawn([this] {
+    while (this_fiber::sleep_for(std::chrono::minutes(1)) != Wake::canceled) collect();
+  });
+}
+
+// --- Requests -----------------------------------------------------------------------------------
+
+/// cost  1 round trip for each connection. May suspend.
+Result<name_votes::Session> NameAgreement::session_with(std::size_t child) {
+  Link& link = links_.at(child);
+  const std::uint32_t connection = group_[child].session;
+  const std::lock_guard lock(link.greeting);
+  if (group_[child].is_up && link.connection == connection) return link.session;
+  const Result<Ipc::Reply> reply = send(child, name_votes::hello_ipc, 0);
+  if (connection != group_[child].session || (!reply && is_unanswered(reply.error().code)))
+    return group_.raise(Errno::notconn);
+  link.connection = connection;
+  link.session =
+      name_votes::find<name_votes::Session>(xdata_of(reply)).value_or(name_votes::Session{});
+  return link.session;
+}
+
+void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names) {
+  Link& link = links_.at(child);
+  if (concerns_names ? !session_with(child) : link.unsent.empty()) return;
+  if (link.connection == group_[child].session && link.session.log != 0)
+    xdata.set_bytes(name_votes::decided_key, name_votes::encode(std::exchange(link.unsent, {})));
+}
+
+/// A brick that keeps no records counts as one that has lost them. cost  1 round trip. Suspends.
+NameAnswers NameAgreement::propose(const name_votes::Proposal& proposal) {
+  return parallel(group_.all(), [&](std::size_t child) -> std::optional<name_votes::Answer> {
+    const Result<name_votes::Session> session = session_with(child);
+    if (!session) return std::nullopt;
+    if (session->log == 0) return name_votes::Answer{};
+    return name_votes::find<name_votes::Answer>(
+        xdata_of(send(child, name_votes::propose_ipc, proposal)));
+  });
+}
+
+/// Returns the children that have stored the notice. cost  1 round trip. Suspends.
+ChildSet NameAgreement::notify(const name_votes::Notice& notice) {
+  ChildSet informed;
+  parallel(group_.up(), [&](std::size_t child) {
+    if (send(child, name_votes::notify_ipc, notice)) informed.add(child);
+    return Void{};
+  });
+  return informed;
+}
+
+// --- Deciding -----------------------------------------------------------------------------------
+
+/// Returns `undecided` if another client has a higher ballot, which is then in `highest`.
+/// cost  2 round trips, and those of Rules::blame_others. Suspends.
+Result<name_votes::Outcome> NameAgreement::run_ballot(const name_votes::Change& change,
+                                                      std::uint64_t& highest) {
+  // The random lower bits tell the ballots of different clients apart.
+  constexpr std::uint64_t round = std::uint64_t{1} << 40;
+  const std::uint64_t ballot = (((highest / round) + 1) * round) + (group_.lane().random() % round);
+  const NameTally promises(change, ballot, propose({change, {.ballot = ballot}}));
+  highest = promises.highest_promise;
+  if (promises.known != Outcome::undecided) return promises.known;
+  if (!rules_.is_quorum(promises.answered))
+    return group_.raise(Errno::notconn,
+                        "too few bricks can decide an interrupted change of names; start the "
+                        "bricks that are down");
+  if (!rules_.is_quorum(promises.intact)) {
+    reached("names: too few bricks have kept their records of a change");
+    return Outcome::abandoned;
+  }
+  if (!rules_.is_quorum(promises.granted)) return Outcome::undecided;
+  const Outcome chosen = promises.choose();
+  // Whoever first proposes a commit records the blame.
+  if (chosen == Outcome::committed && promises.latest.ballot == 0 && promises.effect &&
+      promises.done != group_.all()) {
+    reached("names: a change is committed without one of its bricks");
+    TRY_VOID(rules_.blame_others(*promises.effect, promises.done));
+  }
+  const NameTally votes(change, ballot, propose({change, {ballot, chosen}}));
+  highest = std::max(highest, votes.highest_promise);
+  return votes.known == Outcome::undecided && rules_.is_quorum(votes.granted) ? chosen
+                                                                              : votes.known;
+}
+
+/// Decides the change, and has the bricks apply the outcome. cost  2 or 3 round trips. Suspends.
+Result<name_votes::Outcome> NameAgreement::settle(const name_votes::Change& change) {
+  constexpr unsigned ballots_max = 12;
+  const Shield shield;
+  changed_.wait_until([&] { return !settling_.contains(change.id); });
+  settling_.insert(change.id);
+  std::uint64_t highest = 0;
+  Result<Outcome> outcome = run_ballot(change, highest);
+  for (unsigned count = 1; count < ballots_max && outcome == Outcome::undecided; ++count) {
+    this_fiber::sleep_for(std::chrono::milliseconds(group_.lane().random() % (2U << count)));
+    outcome = run_ballot(change, highest);
+  }
+  if (outcome == Outcome::undecided)
+    outcome = group_.raise(Errno::notconn, "other clients keep deciding a change of names");
+  if (outcome) notify({.decided = {{change.id, *outcome}}});
+  settling_.erase(change.id);
+  changed_.notify_all();
+  return outcome;
+}
+
+Result<bool> NameAgreement::resolve(const Error& refusal, std::string& previous) {
+  const auto changes =
+      name_votes::find<std::vector<name_votes::Change>>(refusal.xdata, name_votes::undecided_key);
+  if (!changes) return false;
+  if (changes->empty()) return true;
+  if (const std::string listed = name_votes::encode(*changes);
+      std::exchange(previous, listed) == listed)
+    return group_.raise(Errno::notconn, "a brick cannot roll back a change of names; see its log");
+  reached("names: a request decides an interrupted change");
+  const auto settle_one = [this](const name_votes::Change& change) { return settle(change); };
+  for (const Result<Outcome>& outcome : parallel(*changes, settle_one))
+    if (!outcome) return group_.raise(Errno::notconn, describe(outcome.error()));
+  return true;
+}
+
+}  // namespace ashlar::cluster

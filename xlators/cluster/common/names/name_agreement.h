@@ -1,0 +1,89 @@
+// The client's part in making a change of names atomic across the bricks of a set. See
+// xlators/features/name-records/README.md.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+
+#include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/names/decision.h"
+
+namespace ashlar::cluster {
+
+/// Decides the changes of this client, and those of other clients that a brick reports as
+/// undecided. It takes no lock, so any request can do that, whatever locks its caller holds.
+class NameAgreement final : public UndecidedNames {
+ public:
+  struct Rules {
+    /// Any two quorums must have a brick in common.
+    std::function<bool(ChildSet)> is_quorum;
+    /// Records on the given children that the others may lack the change. Must not wait for a lock.
+    std::function<Result<Void>(const name_votes::Effect&, ChildSet)> blame_others;
+  };
+
+  NameAgreement(ChildGroup& group, Nursery& nursery, Rules rules)
+      : group_(group), nursery_(nursery), rules_(std::move(rules)) {}
+
+  /// Does nothing unless the quorums overlap. `collects` makes this process remove the records that
+  /// other clients have left behind.
+  void enable(bool collects);
+  /// Tells the bricks all outcomes, and has them remove the records. Suspends.
+  void catch_up();
+
+  void prepare(std::size_t child, Dict& xdata, bool concerns_names) override;
+  Result<bool> resolve(const Error& refusal, std::string& previous) override;
+
+ private:
+  friend class NameAttempt;
+  using Outcome = name_votes::Outcome;
+
+  struct Link {
+    Mutex greeting;
+    std::uint32_t connection = 0;  ///< The ChildGroup::Child::session to which `session` belongs.
+    name_votes::Session session;   ///< Zero if the brick keeps no records.
+    std::vector<name_votes::Decision> unsent;
+  };
+  /// An own change whose outcome the bricks have yet to confirm.
+  struct Ended {
+    name_votes::Decision decision;
+    ChildSet targets;
+  };
+
+  // name_agreement.cc
+  template <class Message>
+  Result<Ipc::Reply> send(std::size_t child, std::uint32_t request, const Message& message) {
+    if (!group_[child].is_up) return group_.raise(Errno::notconn);
+    Call call;
+    Ipc op{.op = request};
+    op.xdata.set_bytes(name_votes::message_key, name_votes::encode(message));
+    return group_[child].xlator->fop(call, op);
+  }
+  Result<name_votes::Session> session_with(std::size_t child);
+  NameAnswers propose(const name_votes::Proposal& proposal);
+  ChildSet notify(const name_votes::Notice& notice);
+  Result<Outcome> run_ballot(const name_votes::Change& change, std::uint64_t& highest);
+  Result<Outcome> settle(const name_votes::Change& change);
+
+  // record_removal.cc
+  void end(const name_votes::Change& change, ChildSet targets, Outcome outcome);
+  void report_while_needed();
+  void report();
+  void collect();
+
+  ChildGroup& group_;
+  Nursery& nursery_;
+  const Rules rules_;
+  std::array<Link, children_max> links_;
+  std::set<name_votes::ChangeId> settling_;
+  Condition changed_;
+
+  std::uint64_t next_sequence_ = 0;
+  std::set<std::uint64_t> running_;  ///< The sequences of the own changes that have not ended.
+  std::vector<Ended> ended_;
+  std::vector<name_votes::ChangeId> obsolete_;
+  Mutex reporting_;
+  bool has_reporter_ = false;
+};
+
+}  // namespace ashlar::cluster

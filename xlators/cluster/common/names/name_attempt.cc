@@ -1,0 +1,81 @@
+// The owner of a change votes first, and needs no vote if all bricks have carried the change out.
+#include "xlators/cluster/common/names/name_attempt.h"
+
+#include "core/invariant.h"
+#include "core/reached.h"
+
+namespace ashlar::cluster {
+
+NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata)
+    : agreement_(agreement),
+      group_(agreement.group_),
+      targets_(targets),
+      connections_(group_.sessions()) {
+  if (group_.undecided_names == nullptr) return;
+  std::vector<name_votes::Session> sessions(group_.size());
+  for (const std::size_t child : targets) {
+    // A child that is lost here has no session in the change, and so rejects it.
+    const Result<name_votes::Session> session = agreement.session_with(child);
+    if (session && session->log == 0) return;
+    if (session && group_[child].session == connections_.at(child)) sessions[child] = *session;
+  }
+  change_ = {.id = group_.lane().random(),
+             .sequence = agreement.next_sequence_++,
+             .sessions = std::move(sessions)};
+  agreement.running_.insert(change_.sequence);
+  xdata.set_bytes(name_votes::change_key, name_votes::encode(change_));
+}
+
+void NameAttempt::end() {
+  if (is_active()) agreement_.end(std::exchange(change_, {}), targets_, outcome_);
+}
+
+void NameAttempt::decide(name_votes::Outcome wanted) {
+  using enum name_votes::Outcome;
+  constexpr std::uint64_t ballot = name_votes::owner_ballot;
+  const NameTally votes(change_, ballot, agreement_.propose({change_, {ballot, wanted}}));
+  if (votes.known == undecided && agreement_.rules_.is_quorum(votes.granted)) {
+    outcome_ = wanted;
+    if (wanted == aborted) agreement_.notify({.decided = {{change_.id, aborted}}});
+    return;
+  }
+  const Result<name_votes::Outcome> settled = agreement_.settle(change_);
+  // Without one of the change's own connections, the daemon may have removed the records already.
+  if (settled && !group_.same_session(agreement_.notify({}) & targets_, connections_).empty())
+    outcome_ = *settled;
+}
+
+Result<Void> NameAttempt::commit(ChildSet done) {
+  using enum name_votes::Outcome;
+  invariant(needs_decision_ && agreement_.rules_.is_quorum(done),
+            "only a change that a quorum has carried out is committed");
+  if ((done & recorded_) == group_.all()) {
+    reached("names: all bricks record a change");
+    outcome_ = committed;
+  } else {
+    reached("names: a quorum votes for a change");
+    decide(committed);
+  }
+  end();
+  is_overruled_ = outcome_ != committed;
+  if (is_overruled_) return std::unexpected(failure(Error(Errno::notconn)));
+  return Void{};
+}
+
+Error NameAttempt::abort(Error cause) {
+  decide(name_votes::Outcome::aborted);
+  end();
+  return failure(std::move(cause));
+}
+
+Error NameAttempt::failure(Error cause) const {
+  if (outcome_ != name_votes::Outcome::aborted)
+    return group_.raise(Errno::notconn, "the change may have taken effect").error();
+  if (!is_overruled_) return cause;
+  reached("names: a change is repeated because another client has aborted it");
+  Error again = group_.raise(Errno::notconn, "other clients have aborted the change").error();
+  again.xdata.set_int(overruled_key, 0);
+  return again;
+}
+
+}  // namespace ashlar::cluster

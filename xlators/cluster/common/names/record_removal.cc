@@ -1,0 +1,78 @@
+// Tells the bricks the outcomes of changes, and when they may remove the records.
+//
+// A brick without a record answers that it has not carried out the change. A record may therefore
+// go only when every brick that may have carried it out knows the outcome.
+#include <algorithm>
+#include <chrono>
+#include <mutex>
+
+#include "core/reached.h"
+#include "xlators/cluster/common/names/name_agreement.h"
+
+namespace ashlar::cluster {
+
+void NameAgreement::end(const name_votes::Change& change, ChildSet targets, Outcome outcome) {
+  running_.erase(change.sequence);
+  ended_.push_back({{change.id, outcome}, targets});
+  if (outcome == Outcome::committed)
+    for (const std::size_t child : targets) links_.at(child).unsent.push_back({change.id, outcome});
+  changed_.notify_all();
+  if (!nursery_.is_closing() && !std::exchange(has_reporter_, true))
+    nursery_.spawn([this] { report_while_needed(); });
+}
+
+/// Other clients may be waiting for an outcome, but nothing waits for the removal of a record.
+void NameAgreement::report_while_needed() {
+  constexpr Nanos outcome_delay = std::chrono::milliseconds(20);
+  constexpr Nanos removal_delay = std::chrono::seconds(1);
+  while ((!ended_.empty() || !obsolete_.empty()) && !this_fiber::stopping()) {
+    changed_.wait_until([this] { return !ended_.empty(); }, group_.lane().now() + removal_delay);
+    this_fiber::sleep_for(outcome_delay);
+    report();
+  }
+  has_reporter_ = false;
+}
+
+/// If a brick misses the notice, the records are left to collect(). cost  1 round trip. Suspends.
+void NameAgreement::report() {
+  const std::lock_guard lock(reporting_);
+  if (ended_.empty() && obsolete_.empty()) return;
+  const std::vector<Ended> batch = std::exchange(ended_, {});
+  name_votes::Notice notice{.obsolete = std::exchange(obsolete_, {}),
+                            .ended_below = running_.empty() ? next_sequence_ : *running_.begin()};
+  for (const Ended& one : batch) notice.decided.push_back(one.decision);
+  for (Link& link : links_) link.unsent.clear();
+  const ChildSet informed = notify(notice);
+  for (const Ended& one : batch)
+    if (one.decision.outcome != Outcome::undecided && informed.contains(one.targets))
+      obsolete_.push_back(one.decision.id);
+}
+
+void NameAgreement::catch_up() {
+  report();  // the outcomes
+  report();  // the records that are obsolete now
+}
+
+/// Decides the changes that their owners have left, and removes their records if all bricks are up.
+/// cost  1 round trip for each brick, and 3 or 4 for each change. Suspends.
+void NameAgreement::collect() {
+  std::map<name_votes::ChangeId, name_votes::Change> left;
+  for (const std::size_t child : group_.up())
+    if (const auto listed = name_votes::find<std::vector<name_votes::Change>>(
+            xdata_of(send(child, name_votes::list_ipc, 0))))
+      for (const name_votes::Change& change : *listed) left.emplace(change.id, change);
+  name_votes::Notice notice;
+  const auto is_finished = [](const auto& answer) { return answer && !answer->is_needed; };
+  for (const auto& [id, change] : left) {
+    if (this_fiber::stopping()) return;
+    if (const Result<Outcome> outcome = settle(change); !outcome)
+      group_.log().info("a change of names stays undecided: {}", describe(outcome.error()));
+    else if (std::ranges::all_of(propose({.change = change}), is_finished))
+      notice.obsolete.push_back(id);
+  }
+  if (notice.obsolete.empty()) return;
+  reached("names: the daemon removes the records that a client has left");
+  notify(notice);
+}
+
+}  // namespace ashlar::cluster

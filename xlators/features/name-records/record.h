@@ -1,0 +1,67 @@
+// A brick's record of one change of names.
+#pragma once
+
+#include <memory>
+
+#include "core/inode.h"
+#include "protocol/names/name_votes.h"
+
+namespace ashlar::name_votes {
+
+struct SavedXattr {
+  std::string name, value;
+};
+
+/// An empty directory that a change removes. A rollback creates it again from this.
+struct SavedDirectory {
+  Iatt stat;
+  std::vector<SavedXattr> xattrs;
+};
+
+/// What a brick needs to roll a change back.
+struct Undo {
+  Effect effect;
+  std::optional<SavedDirectory> directory;
+  bool moves_directory = false;
+
+  bool removes_file() const { return !effect.before.is_null() && !directory; }
+  bool has_name(const Name& name) const { return effect.name == name || effect.source == name; }
+  bool has_object(const Gfid& gfid) const {
+    return !gfid.is_null() && (gfid == effect.before || gfid == effect.after);
+  }
+  bool is_within(const Gfid& parent) const {
+    return effect.name.directory == parent || (effect.source && effect.source->directory == parent);
+  }
+};
+
+struct Record {
+  Change change;
+  std::uint64_t promised = 0;
+  Vote vote;
+  Outcome outcome = Outcome::undecided;
+  /// Set from just before the brick carries out the change until it has applied the outcome. The
+  /// record is *pending* during that time.
+  std::optional<Undo> undo;
+
+  // The log does not have the following members.
+  /// A start derives this from the names, which nothing else changes while the record is pending.
+  bool is_done = false;
+  bool is_running = false;
+  bool is_rolling_back = false;
+  InodePtr held;  ///< The file that loses a name; see held_files.h.
+
+  bool is_obsolete() const { return !undo && promised == 0 && outcome == Outcome::undecided; }
+};
+using RecordPtr = std::shared_ptr<Record>;
+
+void fields(auto& io, Is<SavedXattr> auto& it) { io(it.name, it.value); }
+void fields(auto& io, Is<SavedDirectory> auto& it) {
+  io(it.stat.mode, it.stat.uid, it.stat.gid, it.stat.atime, it.stat.mtime, it.stat.ctime,
+     it.xattrs);
+}
+void fields(auto& io, Is<Undo> auto& it) { io(it.effect, it.directory, it.moves_directory); }
+void fields(auto& io, Is<Record> auto& it) {
+  io(it.change, it.promised, it.vote, it.outcome, it.undo);
+}
+
+}  // namespace ashlar::name_votes

@@ -1,0 +1,104 @@
+// The format of the log: a header, and entries that each follow their length and their checksum.
+#include "xlators/features/name-records/record_log.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstring>
+#include <mutex>
+#include <span>
+
+#include "protocol/crc32c.h"
+#include "protocol/encoding/fields.h"
+
+namespace ashlar::name_votes {
+namespace {
+
+constexpr std::size_t reserved_bytes = std::size_t{128} << 10;
+
+std::uint32_t checksum_of(std::string_view bytes) {
+  return crc32c(std::as_bytes(std::span(bytes)), 0);
+}
+
+}  // namespace
+
+Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
+                                           const std::string& cache_epoch, std::uint64_t new_id) {
+  header_ = {.id = new_id, .epoch_digest = std::hash<std::string>()(cache_epoch)};
+  Entries entries;
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    TRY(const std::vector<std::byte> content, offload_brief([&] {
+          const std::string path = path_prefix + std::to_string(i);
+          struct stat st{};
+          const auto size =
+              static_cast<std::size_t>(::stat(path.c_str(), &st) == 0 ? st.st_size : 0);
+          return files_.at(i).open(AT_FDCWD, path.c_str(), std::max(size, reserved_bytes), true);
+        }));
+    Header found;
+    std::memcpy(&found, content.data(), sizeof found);
+    if (found.epoch_digest != header_.epoch_digest || found.generation <= header_.generation)
+      continue;
+    header_ = found;
+    entries = parse({reinterpret_cast<const char*>(content.data()) + sizeof found,
+                     content.size() - sizeof found});
+  }
+  return entries;
+}
+
+std::string RecordLog::frame(const Entries& entries, std::uint64_t generation) const {
+  std::string bytes;
+  for (const std::string& entry : entries)
+    encoding::Encoder{bytes}(entry, checksum_of(entry) + header_.id + generation);
+  return bytes;
+}
+
+/// The log ends at an entry that is incomplete, or that is left from an earlier generation.
+RecordLog::Entries RecordLog::parse(std::string_view bytes) const {
+  Entries entries;
+  for (encoding::Decoder decoder(bytes);;) {
+    std::string entry;
+    std::uint64_t checksum = 0;
+    decoder(entry, checksum);
+    if (!decoder.is_valid() || checksum != checksum_of(entry) + header_.id + header_.generation)
+      return entries;
+    entries.push_back(std::move(entry));
+  }
+}
+
+Errno RecordLog::write(std::uint64_t generation, std::size_t offset, std::string_view bytes) const {
+  return offload_brief([&] {
+    return files_.at(generation % files_.size()).write(offset, std::as_bytes(std::span(bytes)));
+  });
+}
+
+/// The header comes last, so a crash leaves the previous file in force. Each write ends with an
+/// empty entry, which hides what an interrupted rewrite has left behind it.
+Errno RecordLog::rewrite() {
+  Header next = header_;
+  ++next.generation;
+  const std::string bytes = frame(snapshot_(), next.generation);
+  Errno code = write(next.generation, sizeof next, bytes + '\0');
+  if (code == Errno::ok)
+    code = write(next.generation, 0, {reinterpret_cast<const char*>(&next), sizeof next});
+  if (code != Errno::ok) return code;
+  header_ = next;
+  end_ = sizeof next + bytes.size();
+  limit_ = std::max(reserved_bytes, 2 * end_);
+  return Errno::ok;
+}
+
+Result<Void> RecordLog::flush() {
+  const std::lock_guard lock(writing_);
+  if (unwritten_.empty() && !needs_rewrite_) return Void{};
+  const std::string bytes = frame(std::exchange(unwritten_, {}), header_.generation);
+  const std::size_t offset = std::exchange(end_, end_ + bytes.size());
+  const Errno code = needs_rewrite_ || end_ >= limit_
+                         ? rewrite()
+                         : write(header_.generation, offset, bytes + '\0');
+  needs_rewrite_ = code != Errno::ok;
+  if (needs_rewrite_) return fail(code, {}, "cannot write the records of changed names");
+  return Void{};
+}
+
+}  // namespace ashlar::name_votes

@@ -1,0 +1,211 @@
+// The life of a record: the change, promises and votes, the outcome, and the record's removal.
+#include "xlators/features/name-records/record_table.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "core/invariant.h"
+#include "core/reached.h"
+#include "protocol/brick/held_files.h"
+
+namespace ashlar::name_votes {
+namespace {
+
+struct SessionSlot final : Slot {
+  std::uint64_t number = 0;
+};
+
+}  // namespace
+
+// --- The log ------------------------------------------------------------------------------------
+
+Result<Void> RecordTable::load(const std::string& brick_directory) {
+  TRY(const std::string epoch, names_.cache_epoch());
+  const std::string path =
+      fmt::format("{}/.glusterfs/unlink/{}", brick_directory, held_files::log_prefix);
+  TRY(const RecordLog::Entries entries, file_.open(path, epoch, owner_.lane().random() | 1));
+  for (const std::string& entry : entries) {
+    std::optional<Record> record = decode<Record>(entry);
+    if (!record) return fail(Errno::inval, owner_.name(), "a record has an unknown format");
+    store(std::make_shared<Record>(*std::move(record)));
+  }
+  for (const RecordPtr& record : pending_ | std::views::values) {
+    reached("name records: a brick starts with a pending record");
+    TRY(record->is_done, names_.shows(record->undo->effect));
+    TRY_VOID(hold_file(*record));
+  }
+  return file_.flush();
+}
+
+RecordLog::Entries RecordTable::snapshot() const {
+  RecordLog::Entries entries;
+  for (const RecordPtr& record : records_ | std::views::values) entries.push_back(encode(*record));
+  return entries;
+}
+
+/// Call this after each change of a record.
+void RecordTable::store(const RecordPtr& record) {
+  const ChangeId id = record->change.id;
+  file_.add(encode(*record));
+  if (record->undo)
+    pending_[id] = record;
+  else
+    pending_.erase(id);
+  if (record->is_obsolete())
+    records_.erase(id);
+  else
+    records_[id] = record;
+}
+
+// --- Sessions -----------------------------------------------------------------------------------
+
+std::uint64_t RecordTable::number_of(Client* client) const {
+  const auto* slot = client != nullptr ? client->slots().get<SessionSlot>(owner_.index()) : nullptr;
+  return slot != nullptr ? slot->number : 0;
+}
+
+Session RecordTable::session_of(const ClientPtr& client) {
+  std::uint64_t& number = client->slots().get_or_make<SessionSlot>(owner_.index()).number;
+  if (number == 0) {
+    number = owner_.lane().random() | 1;
+    peers_[number].client = client;
+  }
+  return {.log = file_.id(), .number = number};
+}
+
+void RecordTable::end_session(Client& client) {
+  peers_.erase(number_of(&client));
+  changed.notify_all();
+}
+
+ClientPtr RecordTable::owner_of(const Change& change) const {
+  const auto session = std::ranges::find(change.sessions, file_.id(), &Session::log);
+  const auto peer = session == change.sessions.end() ? peers_.end() : peers_.find(session->number);
+  const bool is_at_work = peer != peers_.end() && change.sequence >= peer->second.ended_below;
+  return is_at_work ? peer->second.client : ClientPtr();
+}
+
+std::vector<Change> RecordTable::without_owner() const {
+  constexpr std::size_t changes_max = 1024;
+  std::vector<Change> changes;
+  for (const RecordPtr& record : records_ | std::views::values)
+    if (changes.size() < changes_max && !owner_of(record->change))
+      changes.push_back(record->change);
+  return changes;
+}
+
+// --- The change ---------------------------------------------------------------------------------
+
+Result<Void> RecordTable::hold_file(Record& record) {
+  if (!record.undo->removes_file()) return Void{};
+  record.held = owner_.inodes().intern(record.undo->effect.before);
+  return names_.control_held(held_files::hold_ipc, record.held->gfid());
+}
+
+Result<RecordPtr> RecordTable::begin(const ClientPtr& client, Change change, Undo undo) {
+  if (records_.contains(change.id) || !client || owner_of(change) != client) return RecordPtr();
+  const auto record = std::make_shared<Record>(
+      Record{.change = std::move(change), .undo = std::move(undo), .is_running = true});
+  store(record);
+  Result<Void> ready = hold_file(*record);
+  if (ready) ready = file_.flush();
+  if (ready) return record;
+  end(record, false);
+  return std::unexpected(ready.error());
+}
+
+bool RecordTable::end(const RecordPtr& record, bool has_changed) {
+  record->is_running = false;
+  // With a promise, this brick has answered that it has not carried out the change.
+  record->is_done = has_changed && record->promised == 0;
+  if (!has_changed)
+    finish(record);
+  else if (!record->is_done)
+    roll_back(record);
+  else if (record->outcome != Outcome::undecided)
+    learn({record->change.id, record->outcome});
+  return record->is_done;
+}
+
+// --- The outcome --------------------------------------------------------------------------------
+
+Result<Answer> RecordTable::answer(const ClientPtr& client, const Proposal& proposal) {
+  const auto& [change, vote] = proposal;
+  const auto known = records_.find(change.id);
+  const RecordPtr record =
+      known != records_.end() ? known->second : std::make_shared<Record>(Record{.change = change});
+  const bool is_vote = vote.outcome != Outcome::undecided;
+  // A vote needs its own promise, or an owner at work. Its record may have been removed otherwise.
+  const bool is_valid = vote.ballot == owner_ballot
+                            ? owner_of(change) == client && record->promised <= owner_ballot
+                        : is_vote ? vote.ballot == record->promised
+                                  : vote.ballot > record->promised;
+  if (is_valid && vote.ballot != 0 && record->outcome == Outcome::undecided) {
+    record->promised = vote.ballot;
+    if (is_vote) record->vote = vote;
+    store(record);
+  }
+  Answer reply{.log = file_.id(),
+               .promised = record->promised,
+               .vote = record->vote,
+               .outcome = record->outcome,
+               .is_needed = record->undo || owner_of(change)};
+  if (record->is_done && record->undo) reply.done = record->undo->effect;
+  TRY_VOID(file_.flush());
+  return reply;
+}
+
+void RecordTable::learn(const Decision& decision) {
+  const auto known = records_.find(decision.id);
+  if (known == records_.end() || decision.outcome == Outcome::undecided) return;
+  const RecordPtr record = known->second;
+  const bool is_new = record->outcome == Outcome::undecided;
+  if (is_new) record->outcome = decision.outcome;
+  const bool is_due = record->undo && !record->is_running && !record->is_rolling_back;
+  if (is_due && record->is_done && record->outcome != Outcome::aborted) return finish(record);
+  if (is_new) store(record);
+  if (is_due) roll_back(record);
+}
+
+/// After a failure the record stays pending, and the next client that meets it causes a retry.
+void RecordTable::roll_back(const RecordPtr& record) {
+  invariant(!record->is_done || record->outcome == Outcome::aborted,
+            "a change that a brick has confirmed is rolled back only after an abort");
+  const Shield shield;
+  record->is_rolling_back = true;
+  Result<Void> undone = file_.flush();
+  if (undone) undone = names_.roll_back(*record->undo, owner_of(record->change));
+  record->is_rolling_back = record->is_done = false;
+  ++rollbacks_;
+  if (undone) return finish(record);
+  const Name& name = record->undo->effect.name;
+  log_.warning("cannot roll back a change of <gfid:{}>/{}: {}; the other bricks serve that name",
+               name.directory.text(), name.name, describe(undone.error()));
+}
+
+void RecordTable::finish(const RecordPtr& record) {
+  record->undo.reset();
+  store(record);
+  changed.notify_all();
+  const InodePtr file = std::exchange(record->held, {});
+  // The rollback of another change may still give the file a name.
+  if (!file ||
+      std::ranges::any_of(pending_, [&](const auto& other) { return other.second->held == file; }))
+    return;
+  if (const auto released = names_.control_held(held_files::release_ipc, file->gfid()); !released)
+    log_.warning("cannot free <gfid:{}>: {}; the next start of the brick does that",
+                 file->gfid().text(), describe(released.error()));
+}
+
+Result<Void> RecordTable::receive(const ClientPtr& client, const Notice& notice) {
+  for (const Decision& decision : notice.decided) learn(decision);
+  for (const ChangeId id : notice.obsolete)
+    if (records_.contains(id) && !pending_.contains(id))
+      store(std::make_shared<Record>(Record{.change = {.id = id}}));
+  if (const auto peer = peers_.find(number_of(client.get())); peer != peers_.end())
+    peer->second.ended_below = std::max(peer->second.ended_below, notice.ended_below);
+  changed.notify_all();
+  return file_.flush();
+}
+
+}  // namespace ashlar::name_votes

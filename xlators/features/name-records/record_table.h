@@ -1,0 +1,67 @@
+// The records of a brick, and its part in deciding their outcomes.
+#pragma once
+
+#include <map>
+
+#include "xlators/features/name-records/local_names.h"
+#include "xlators/features/name-records/record_log.h"
+
+namespace ashlar::name_votes {
+
+/// A record reaches the log before the change that it describes, and before any answer about it.
+/// Functions that return a Result may suspend.
+class RecordTable {
+ public:
+  RecordTable(Xlator& owner, const LocalNames& names, const Log& log)
+      : owner_(owner), names_(names), log_(log) {}
+
+  Result<Void> load(const std::string& brick_directory);
+
+  /// Returns the client's session, which the first call begins.
+  Session session_of(const ClientPtr& client);
+  bool has_session(const ClientPtr& client) const { return number_of(client.get()) != 0; }
+  void end_session(Client& client);
+  /// Returns the client that is still at work on the change, or null.
+  ClientPtr owner_of(const Change& change) const;
+
+  /// Records a change that `client` is about to make. Returns null if it comes too late.
+  Result<RecordPtr> begin(const ClientPtr& client, Change change, Undo undo);
+  /// Returns whether the change counts as carried out. Otherwise it is rolled back. May suspend.
+  bool end(const RecordPtr& record, bool has_changed);
+
+  Result<Answer> answer(const ClientPtr& client, const Proposal& proposal);
+  /// Applies an outcome. Only an abort suspends.
+  void learn(const Decision& decision);
+  Result<Void> receive(const ClientPtr& client, const Notice& notice);
+  std::vector<Change> without_owner() const;
+  Result<Void> flush() { return file_.flush(); }
+
+  const std::map<ChangeId, RecordPtr>& pending() const { return pending_; }
+  std::size_t size() const { return records_.size(); }
+  std::uint64_t rollbacks() const { return rollbacks_; }
+  /// Is notified when a record stops being pending, or loses its owner.
+  Condition changed;
+
+ private:
+  struct Peer {
+    ClientPtr client;
+    std::uint64_t ended_below = 0;
+  };
+
+  std::uint64_t number_of(Client* client) const;
+  RecordLog::Entries snapshot() const;
+  void store(const RecordPtr& record);
+  Result<Void> hold_file(Record& record);
+  void roll_back(const RecordPtr& record);
+  void finish(const RecordPtr& record);
+
+  Xlator& owner_;
+  const LocalNames& names_;
+  const Log& log_;
+  RecordLog file_{[this] { return snapshot(); }};
+  std::map<ChangeId, RecordPtr> records_, pending_;
+  std::map<std::uint64_t, Peer> peers_;  ///< By the number of the session.
+  std::uint64_t rollbacks_ = 0;
+};
+
+}  // namespace ashlar::name_votes
