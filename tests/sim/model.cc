@@ -231,10 +231,10 @@ void Domain::succeeded(const Step& step, const std::string& what) {
 }
 
 void Domain::refused(const Step& step, Errno code, const std::string& what) {
-  const bool is_possible = may([&](State state) { return step(state) == code; });
-  if (!is_possible)
-    trace_.wrong("{} failed with {}, which it cannot:{}", what, describe(Error(code, "", "")),
-                 some_states());
+  const auto is_refused = [&](State state) { return step(state) == code; };
+  if (may(is_refused)) return keep_names_of(is_refused);
+  trace_.wrong("{} failed with {}, which it cannot:{}", what, describe(Error(code, "", "")),
+               some_states());
 }
 
 void Domain::unknown(const Step& step) {
@@ -276,7 +276,18 @@ void Domain::doubt_since_checkpoint() {
 }
 
 void Domain::seen(const std::function<bool(const State&)>& fits, const std::string& what) {
-  if (!may(fits)) trace_.wrong("{}, which cannot be:{}", what, some_states());
+  if (may(fits)) return keep_names_of(fits);
+  trace_.wrong("{}, which cannot be:{}", what, some_states());
+}
+
+void Domain::keep_names_of(const std::function<bool(const State&)>& fits) {
+  if (!has_final_names || is_raced_) return;
+  std::set<decltype(State::names)> possible;
+  for (const State& state : states_)
+    if (fits(state)) possible.insert(state.names);
+  if (std::erase_if(states_, [&](const State& state) { return !possible.contains(state.names); }) >
+      0)
+    reached("an observation fixes the outcome of a change of names");
 }
 
 void Domain::settled(const State& found, const std::string& who) {

@@ -95,7 +95,8 @@ class Domain {
   void buffered(const Step& step, std::vector<Step> parts, const void* file);
   /// A flush or sync of `file` has succeeded, or has failed and leaves its writes in doubt for good.
   void flushed(const void* file, bool has_succeeded);
-  /// Somebody saw this. What is uncertain stays so: heal may still decide otherwise.
+  /// Somebody saw this. Uncertain data and attributes stay so, because heal may decide otherwise.
+  /// The same applies to names, unless `has_final_names` is set.
   void seen(const std::function<bool(const State&)>& fits, const std::string& what);
   /// All that is in it was seen, and nothing can change it any more.
   void settled(const State& found, const std::string& who);
@@ -115,6 +116,7 @@ class Domain {
   const std::set<State>& states() const { return states_; }
 
   const std::string name;
+  bool has_final_names = false;
   Mutex mutex;
   std::map<std::size_t, Nanos> left_at;  ///< When each client was here last.
 
@@ -129,6 +131,7 @@ class Domain {
   /// Returns false, and changes nothing, if a certain step is impossible.
   bool apply(const Record& record);
   void replay();
+  void keep_names_of(const std::function<bool(const State&)>& fits);
   std::string some_states() const;
 
   Trace& trace_;

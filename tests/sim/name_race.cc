@@ -33,8 +33,8 @@ std::vector<Directory> effects(const Change& change, Directory directory) {
   std::vector<Directory> after;
   if (change.kind != Change::Kind::unlink) {
     if (std::exchange(directory[change.to], file) == file) return {directory};
-    if (change.outcome == NameRace::Outcome::in_doubt)
-      after.push_back(directory);  // both names stay
+    if (change.outcome == NameRace::Outcome::in_doubt && change.may_keep_both)
+      after.push_back(directory);
   }
   directory[change.name] = 0;
   after.push_back(directory);

@@ -27,6 +27,7 @@ class NameRace {
     std::size_t to = 0;     ///< Of a rename and a replace.
     std::uint8_t file = 0;  ///< That is created, or that a replace expects at `to`.
     Outcome outcome = Outcome::in_doubt;
+    bool may_keep_both = true;  ///< An interrupted rename can leave both names.
   };
 
   /// Whether the search stays small with another change.

@@ -257,7 +257,9 @@ Result<Void> Racers::create(Session& session, const Loc& loc, const Gfid& gfid) 
 Result<Void> Racers::change_name(Session& session, RandomStream& random) {
   using Kind = NameRace::Change::Kind;
   using enum NameRace::Outcome;
-  NameRace::Change change{.name = random.below(NameRace::names)};
+  NameRace::Change change{
+      .name = random.below(NameRace::names),
+      .may_keep_both = cluster_.shape().may_keep_both_names() || cluster_.shape().is_striped};
   change.to = (change.name + 1 + random.below(NameRace::names - 1)) % NameRace::names;
   TRY(const Session::Place from, session.find(path_of(change.name)));
   TRY(const Session::Place to, session.find(path_of(change.to)));

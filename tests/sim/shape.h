@@ -82,6 +82,10 @@ struct Shape {
   bool may_keep_both_names() const {
     return has_redundancy() && (!has_atomic_names || has_disk_faults());
   }
+  /// The first outcome of a change of names that a client sees stays. A logged change may be lost.
+  bool has_final_names() const {
+    return has_atomic_names && !has_disk_faults() && !has_write_delegations;
+  }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_cold(std::size_t group) const { return has_classes && group % 2 == 1; }
   bool is_dispersed(std::size_t group) const {

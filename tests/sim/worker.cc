@@ -17,6 +17,7 @@ void Worker::run(int bursts) {
     if (cluster_.selection().admits(fmt::format("worker{}", owner_)) &&
         cluster_.selection().admits(fmt::format("burst{}.{}", owner_, ++bursts_))) {
       Domain& domain = domains_.enter(place);
+      domain.has_final_names = cluster_.shape().has_final_names();
       burst(domain, random);
       if (process_->is_killed && !domain.is_raced()) await_last_request();
       Domains::leave(domain);

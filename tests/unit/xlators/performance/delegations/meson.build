@@ -10,6 +10,6 @@ test('delegation_requests', executable('delegation_requests_test',
   override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)
 test('renames', executable('renames_test', 'logged_rename_test.cc', 'name_locks_test.cc',
-  'outdated_graph_test.cc', 'full_disks_test.cc',
+  'outdated_graph_test.cc', 'full_disks_test.cc', 'atomic_names_test.cc',
   override_options: jumbo,
   dependencies: [volfile_source_dep, places_dep, gtest_main_dep]), timeout: 120)

@@ -1,0 +1,184 @@
+// Changes of names on bricks with features/name-records, with more than the one fault of a sweep.
+#include <sys/xattr.h>
+
+#include <filesystem>
+
+#include "tests/unit/xlators/performance/delegations/tapped_volume.h"
+
+namespace ashlar::delegation_test {
+namespace {
+
+class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterface<const char*> {
+ public:
+  /// Runs `body` with the clients "a" and "b", and the files d/new and d/old.
+  void run_with_files(const std::function<void(App&, App&)>& body) {
+    adapt_brick = [](GraphSpec& spec) {
+      spec.front().options["ashlar.atomic-names"] = "on";
+      add_implicit_xlators(spec, Arguments{});
+    };
+    adapt_client = [this, add_taps = adapt_client](GraphSpec& spec) {
+      for (XlatorSpec& one : spec)
+        if (one.type == "cluster/replicate" || one.type == "cluster/disperse")
+          one.options["ashlar.atomic-names"] = mounts_older_client ? "off" : "on";
+      add_taps(spec);
+    };
+    run(GetParam(), [&] {
+      App a = mount("a", "off"), b = mount("b", "off");
+      a.mkdir(a.name("d"));
+      for (const std::string name : {"new", "old"}) a.create(a.name("d/" + name), name);
+      this_fiber::sleep_for(5s);
+      body(a, b);
+    });
+  }
+
+  static Loc entry(App& app, const std::string& path) {
+    Loc loc = app.name(path);
+    loc.inode = app.at(path).inode;
+    return loc;
+  }
+  static Rename replacement(App& app) {
+    return {.from = entry(app, "d/new"), .to = entry(app, "d/old")};
+  }
+  std::size_t last() const { return volume.bricks.size() - 1; }
+
+  /// The request reaches all bricks but the last, and client "a" is then cut off for good.
+  template <class F>
+  void interrupt(App& a, const F& op) {
+    tap(a, last()).failing_fop = F::name;
+    tap(a, last()).failure = Errno::notconn;
+    tap(a, 0).on_reply = [this](std::string_view fop, Dict&) {
+      for (const Brick& brick : fop == F::name ? volume.bricks : std::vector<Brick>()) {
+        network.refuse(brick.host + "@a", true);
+        network.cut(brick.host + "@a");
+      }
+    };
+    EXPECT_FALSE(a.attempt(op));
+    this_fiber::sleep_for(2s);
+    EXPECT_EQ(total("pending"), last());
+  }
+  void restart_bricks() {
+    for (std::size_t brick = 0; brick <= last(); ++brick) {
+      stop_brick(brick);
+      start_brick(brick);
+    }
+    this_fiber::sleep_for(15s);
+  }
+  /// The sum of a number in the statedumps of all bricks.
+  std::size_t total(const std::string& name) {
+    std::size_t sum = 0;
+    for (std::size_t brick = 0; brick <= last(); ++brick) {
+      StateDump dump;
+      brick_graph(brick)->find("v-name-records")->dump(dump);
+      sum += std::stoul(dump.text().substr(dump.text().find("\n" + name + "=") + name.size() + 2));
+    }
+    return sum;
+  }
+
+  bool mounts_older_client = false;
+};
+
+TEST_P(AtomicNamesTest, ACompleteChangeLeavesNoRecordAndNoHeldFile) {
+  run_with_files([&](App& a, App&) {
+    const std::string held =
+        volume.bricks[0].path + "/.glusterfs/unlink/" + a.stat("d/old").gfid.text();
+    bool was_held = false;
+    tap(a, 0).on_reply = [&](std::string_view, Dict&) {
+      was_held |= std::filesystem::exists(held);
+    };
+    a.send(replacement(a));
+    tap(a, 0).on_reply = {};
+    this_fiber::sleep_for(5s);
+    EXPECT_TRUE(was_held);
+    EXPECT_FALSE(std::filesystem::exists(held));
+    EXPECT_EQ(total("records"), 0U);
+  });
+}
+
+TEST_P(AtomicNamesTest, ARecordAndItsFileOutlastAFullLogAndARestart) {
+  run_with_files([&](App& a, App& b) {
+    const InodePtr busy = b.mkdir(b.name("busy"));
+    const std::string old_path = volume.bricks[0].path + "/d/old";
+    const auto old_bytes = std::filesystem::file_size(old_path);
+    // The record of an rmdir has the directory's xattrs, so a few of them fill the log.
+    Mkdir large{.loc = Loc::of(busy, "large"), .mode = 0755};
+    large.xdata.set_bytes(DictKey("user.filler"), std::string(3500, 'x'));
+    interrupt(a, replacement(a));
+    for (int i = 0; i < 40; ++i)
+      b.send(Rmdir{.loc = Loc::of(busy, "large", b.inode(b.send(large).stat))});
+    restart_bricks();
+    EXPECT_EQ(b.names("d"), (Names{"new", "old"}));
+    EXPECT_EQ(total("rollbacks"), last());
+    EXPECT_EQ(std::filesystem::file_size(old_path), old_bytes);
+    EXPECT_EQ(b.read("d/old"), "old");
+  });
+}
+
+TEST_P(AtomicNamesTest, AChangeThatWasSeenWithoutOneBrickStaysWhenThatBrickReturns) {
+  run_with_files([&](App& a, App& b) {
+    interrupt(a, replacement(a));
+    stop_brick(last());
+    this_fiber::sleep_for(2s);
+    EXPECT_EQ(b.names("d"), Names{"old"});
+    start_brick(last());
+    this_fiber::sleep_for(15s);
+    App c = mount("c", "off");
+    EXPECT_EQ(c.error_of("d/new"), Errno::noent);
+    EXPECT_EQ(c.read("d/old"), "new");
+    EXPECT_EQ(c.names("d"), Names{"old"});
+  });
+}
+
+TEST_P(AtomicNamesTest, ARolledBackDirectoryHasItsOwnerModeAndXattrs) {
+  run_with_files([&](App& a, App& b) {
+    const Loc directory = Loc::of(a.mkdir(a.name("d/empty")));
+    a.send(Setattr{.loc = directory,
+                   .stbuf = {.uid = 7, .mode = 02750},
+                   .valid = setattr_valid::mode | setattr_valid::uid});
+    set_xattr(a, directory, "user.note", "kept");
+    this_fiber::sleep_for(5s);
+    const Iatt before = a.stat("d/empty");
+    interrupt(a, Rmdir{.loc = entry(a, "d/empty")});
+    EXPECT_EQ(b.error_of("d/empty"), Errno::ok);
+    stop_brick(last());
+    const Iatt after = mount("c", "off").stat("d/empty");
+    EXPECT_EQ(std::tie(after.gfid, after.mode, after.uid, after.mtime),
+              std::tie(before.gfid, before.mode, before.uid, before.mtime));
+    EXPECT_EQ(::getxattr((volume.bricks[0].path + "/d/empty").c_str(), "user.note", nullptr, 0), 4);
+  });
+}
+
+TEST_P(AtomicNamesTest, ASlowClientRepeatsAChangeThatAnotherHasAborted) {
+  run_with_files([&](App& a, App& b) {
+    bool is_delayed = false;
+    const Loc name = b.name("d/old");
+    const Gfid old = b.stat("d/old").gfid;
+    this_fiber::sleep_for(5s);
+    tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rename::name || std::exchange(is_delayed, true)) return;
+      this_fiber::sleep_for(1s);
+      EXPECT_EQ(b.send(Lookup{.loc = name}).stat.gfid, old);
+    };
+    a.send(replacement(a));
+    tap(a, last()).on_request = {};
+    EXPECT_EQ(total("rollbacks"), last());
+    this_fiber::sleep_for(5s);
+    EXPECT_EQ(b.names("d"), Names{"old"});
+    EXPECT_EQ(b.read("d/old"), "new");
+  });
+}
+
+TEST_P(AtomicNamesTest, AChangeThatAnOlderClientHasSeenIsNotRolledBack) {
+  run_with_files([&](App& a, App& b) {
+    interrupt(a, Mknod{.loc = a.name("d/third"), .mode = S_IFREG | 0644});
+    mounts_older_client = true;
+    mount("older", "off").overwrite("d/third", "written");
+    this_fiber::sleep_for(5s);
+    EXPECT_EQ(b.read("d/third"), "written");
+    EXPECT_EQ(total("rollbacks"), 0U);
+  });
+}
+
+INSTANTIATE_TEST_SUITE_P(Layouts, AtomicNamesTest, testing::Values("replica3", "4+2"));
+
+}  // namespace
+}  // namespace ashlar::delegation_test
