@@ -120,6 +120,7 @@ class PowerLoss(Event):
     write_errors = listing_errors = (errno.ENOTCONN, errno.EIO)  # EIO while only an unverified replica is back
 
     def before_changes(self, site):
+        workload.sync_all(site.writer / witness.FOLDER / "list")  # disperse discards what no program has synced
         site.disk.sync()  # for what the features have written
 
     def halfway(self, site):
