@@ -132,7 +132,7 @@ class Shard::RangeCopy {
   /// As copy_on_bricks, with reads and writes.
   Result<Void> copy_through_client(Pair& pair) {
     while (pair.to.size > 0) {
-      Write write;
+      Write write{.fd = to_.fd};
       TRY(write.data,
           owner_.read_segment(call_, from_, {}, first_bytes(pair.from, rewritten_bytes_max)));
       if (write.data.empty()) break;

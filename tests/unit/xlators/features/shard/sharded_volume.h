@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/cluster/clones.h"
 #include "tests/unit/sim/sim_brick.h"
 
 namespace ashlar::shard {
@@ -22,6 +23,10 @@ class Faults final : public EveryFopXlator<Faults> {
   using EveryFopXlator<Faults>::EveryFopXlator;
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
+    // The bricks share extents, but the two files of a copy are on different ones.
+    if constexpr (std::same_as<F, Ipc>)
+      if (clones::is_query(op)) return clones::answer(clones::Support::shares);
+    if (std::same_as<F, CopyFileRange>) return raise(Errno::xdev);
     if (countdown > 0 && --countdown == 0) return raise(Errno::io, "as the test wants it");
     if (before) before(F::name);
     Result<typename F::Reply> reply = next(call, op);

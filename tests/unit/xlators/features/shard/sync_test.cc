@@ -80,6 +80,18 @@ TEST_F(ShardSync, CloseFailsIfTheMtimeCannotBeStored) {
   });
 }
 
+TEST_F(ShardSync, CloseSyncsAfterACopyWithoutASpareFragment) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr from = create(one, "from"), to = create(one, "to");
+    write(one, from, 0, "content");
+    cluster::request_sync_at_close(static_cast<Faults&>(*graphs[0]->find("faults")).write_xdata);
+    ASSERT_TRUE(one.send(CopyFileRange{.from = from, .to = to, .off_out = block, .size = 7}));
+    EXPECT_TRUE(one.send(Flush{.fd = to}));
+    EXPECT_TRUE(is_synced(gfid_of_shard(to, 1)));
+  });
+}
+
 TEST_F(ShardSync, CloseSyncsOnlyAfterAWriteWithoutASpareFragment) {
   with_volume([&] {
     SimClient one = client();
