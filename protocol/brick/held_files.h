@@ -4,14 +4,12 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/keys.h"
-
 namespace ashlar::held_files {
 
-/// A held file that loses its last name stays in .glusterfs/unlink, as an open file does, and a LINK
-/// of self-heal restores it. The requests name it under `gfid_key`. The sender keeps its inode.
+/// A held file that loses its last name stays in .glusterfs/unlink, as an open file does, and a
+/// LINK of self-heal restores it. The requests name it under keys::gfid_req. The sender keeps its
+/// inode in the table.
 inline constexpr std::uint32_t hold_ipc = 0x41484601, release_ipc = 0x41484602;
-inline constexpr KeyName gfid_key{"ashlar.held-file"};
 /// After a start: frees the unlinked files that have not been held again.
 inline constexpr std::uint32_t purge_ipc = 0x41484603;
 

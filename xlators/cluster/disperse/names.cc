@@ -256,6 +256,27 @@ FailedChange judge_name_change(const Group& group, const A& answers) {
   return failure;
 }
 
+Result<Void> confirm_change(const std::vector<HeldLock*>& directories, ChildSet done) {
+  for (HeldLock* held : directories) TRY_VOID(held->confirm(done, ChangeType::entry));
+  return Void{};
+}
+
+/// Commits or aborts a change that the bricks can roll back. After a failure the directories stay
+/// dirty, because their times differ. Suspends.
+template <class A>
+Result<Void> decide_change(const Group& group, const std::vector<HeldLock*>& directories,
+                           NameAttempt& attempt, const A& answers, ChildSet done) {
+  const auto decides = [&](ChildSet refusers) { return group.is_quorum(refusers); };
+  const Result<Void> ready = group.is_quorum(done)
+                                 ? confirm_change(directories, done)
+                                 : std::unexpected(judge_failure(group, answers, decides).error);
+  Result<Void> decided =
+      ready ? attempt.commit(done) : std::unexpected(attempt.abort(ready.error()));
+  if (!decided)
+    for (HeldLock* held : directories) held->leave_in_doubt(ChangeType::entry);
+  return decided;
+}
+
 }  // namespace
 
 template <EntryWriteOrPut F>
@@ -344,18 +365,14 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   const std::vector<LockedDirectory> directories = directories_of(op);
   std::list<LockRef> locks;
   std::list<Turn> turns;
+  std::vector<HeldLock*> changed;
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
     locks_.record_names(*locks.emplace_back(locks_, std::move(acquired)), one.names);
+    if (one.changes) changed.push_back(&*locks.back());
     turns.emplace_back(good_bricks_.state(*one.directory).names, Extent::of_names(one.names));
   }
   const auto members = [&] { return members_of(group_, locks); };
-  const auto for_changed = [&](auto work) -> Result<Void> {
-    auto one = directories.begin();
-    for (const LockRef& held : locks)
-      if ((one++)->changes) TRY_VOID(work(*held));
-    return Void{};
-  };
   if constexpr (std::same_as<F, Rename>) TRY_VOID(check_source(group_, call, locks, op.from));
   TRY(F request, checked_request(group_, call, members(), is_clean(), op));
   if constexpr (AnyOf<F, Unlink, Rename>)
@@ -363,7 +380,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   // A child that dropped out of one lock is excluded from the others too.
   const ChildSet agreed = members();
   for (const LockRef& held : locks) held->exclude(held->members() - agreed);
-  TRY_VOID(for_changed([](HeldLock& held) { return held.prepare(ChangeType::entry); }));
+  for (HeldLock* held : changed) TRY_VOID(held->prepare(ChangeType::entry));
   const ChildSet targets = members();
   if (!group_.is_quorum(targets)) return raise(Errno::notconn);
 
@@ -378,33 +395,18 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   if constexpr (std::same_as<F, Create>)
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();
-  const auto confirm = [&] {
-    return for_changed([&](HeldLock& held) { return held.confirm(done, ChangeType::entry); });
-  };
-  const auto fail_in_doubt = [&](const Error& error) {
-    (void)for_changed([](HeldLock& held) -> Result<Void> {
-      held.leave_in_doubt(ChangeType::entry);
-      return Void{};
-    });
-    return std::unexpected(error);
-  };
   if (attempt.observe(answers)) {
-    const auto decides = [&](ChildSet refusers) { return group_.is_quorum(refusers); };
-    const Result<Void> ready = group_.is_quorum(done)
-                                   ? confirm()
-                                   : std::unexpected(judge_failure(group_, answers, decides).error);
-    const Result<Void> decided =
-        ready ? attempt.commit(done) : std::unexpected(attempt.abort(ready.error()));
-    if (!decided) return fail_in_doubt(decided.error());
+    TRY_VOID(decide_change(group_, changed, attempt, answers, done));
   } else if (group_.is_quorum(done)) {
-    TRY_VOID(confirm());
+    TRY_VOID(confirm_change(changed, done));
   } else {
     const FailedChange failure = judge_name_change(group_, answers);
     if (failure.outcome == FailedChange::Outcome::unchanged ||
         roll_back_names(group_, call, op, answers))
       return std::unexpected(failure.refusers.empty() ? group_.relevant_error(answers)
                                                       : failure.error);
-    return fail_in_doubt(failure.error);
+    for (HeldLock* held : changed) held->leave_in_doubt(ChangeType::entry);
+    return std::unexpected(failure.error);
   }
 
   const std::size_t replier =

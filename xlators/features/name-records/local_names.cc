@@ -67,7 +67,7 @@ Result<SavedDirectory> LocalNames::save_directory(const Iatt& stat) const {
 
 Result<Void> LocalNames::control_held(std::uint32_t request, const Gfid& file) const {
   Ipc op{.op = request};
-  op.xdata.set_gfid(held_files::gfid_key, file);
+  op.xdata.set_gfid(keys::gfid_req, file);
   TRY_VOID(send_to(*storage_, std::move(op)));
   return Void{};
 }

@@ -15,7 +15,7 @@ namespace ashlar::name_votes {
 namespace {
 
 /// How long a request waits for the owner of a change, before its own client decides that change.
-constexpr Nanos owner_patience = std::chrono::seconds(5);
+constexpr Nanos owner_timeout = std::chrono::seconds(5);
 
 Name name_of(const Loc& loc) { return {loc.pargfid(), loc.name}; }
 
@@ -66,12 +66,16 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
       : EveryFopXlator(std::move(setup)), options_(std::move(options)) {}
 
   Result<Void> init() override {
-    if (const Result<Void> loaded = table_.load(options_.directory); !loaded)
-      return raise(
-          loaded.error().code,
-          fmt::format("cannot use {}/.glusterfs/unlink/{}*: {}; repair the file system, or "
-                      "remove these files",
-                      options_.directory, held_files::log_prefix, describe(loaded.error())));
+    // A full brick must start, so that files can be deleted.
+    const Result<Void> loaded = table_.load(options_.directory);
+    is_usable_ = loaded.has_value();
+    if (!loaded) {
+      log_.error(
+          "cannot use {}/.glusterfs/unlink/{}*: {}; changes of names are not atomic until you "
+          "correct that and restart the brick",
+          options_.directory, held_files::log_prefix, describe(loaded.error()));
+      TRY_VOID(table_.discard());
+    }
     return names_.control_held(held_files::purge_ipc);
   }
   void client_gone(Client& client) override { table_.end_session(client); }
@@ -84,7 +88,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (!call.client) return next(call, op);
+    if (!call.client || !is_usable_) return next(call, op);
     take_decisions(call, op.xdata);
     if constexpr (EntryWriteOrPut<F>)
       return change(call, op);
@@ -119,6 +123,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
 
   const Options options_;
+  bool is_usable_ = false;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
 };
@@ -155,7 +160,7 @@ Result<Void> NameRecords::await(const Call& call, Access access, const Selector&
     return record->undo && (record->is_rolling_back || table_.owner_of(record->change));
   };
   table_.changed.wait_until([&] { return std::ranges::none_of(records, is_worth_waiting); },
-                            lane().now() + owner_patience);
+                            lane().now() + owner_timeout);
   std::vector<Change> left;
   for (const RecordPtr& record : records)
     if (record->undo) left.push_back(record->change);

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstring>
@@ -26,10 +27,11 @@ std::uint32_t checksum_of(std::string_view bytes) {
 Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
                                            const std::string& cache_epoch, std::uint64_t new_id) {
   header_ = {.id = new_id, .epoch_digest = std::hash<std::string>()(cache_epoch)};
+  paths_ = {path_prefix + "0", path_prefix + "1"};
   Entries entries;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     TRY(const std::vector<std::byte> content, offload_brief([&] {
-          const std::string path = path_prefix + std::to_string(i);
+          const std::string& path = paths_[i];
           struct stat st{};
           const auto size =
               static_cast<std::size_t>(::stat(path.c_str(), &st) == 0 ? st.st_size : 0);
@@ -44,6 +46,15 @@ Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
                      content.size() - sizeof found});
   }
   return entries;
+}
+
+Result<Void> RecordLog::remove() const {
+  return offload_brief([&]() -> Result<Void> {
+    for (const std::string& path : paths_)
+      if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+        return fail(last_errno(), {}, "cannot remove " + path + "; repair the file system");
+    return Void{};
+  });
 }
 
 std::string RecordLog::frame(const Entries& entries, std::uint64_t generation) const {

@@ -29,6 +29,8 @@ class RecordLog {
   void add(std::string entry) { unwritten_.push_back(std::move(entry)); }
   /// Writes all entries that were added. cost  1 syscall, or none. Suspends.
   Result<Void> flush();
+  /// Removes the files that open() has named. Suspends.
+  Result<Void> remove() const;
 
  private:
   struct Header {
@@ -44,6 +46,7 @@ class RecordLog {
 
   const std::function<Entries()> snapshot_;
   std::array<RecordFile, 2> files_;
+  std::vector<std::string> paths_;
   Header header_;
   Entries unwritten_;
   std::size_t end_ = 0, limit_ = 0;

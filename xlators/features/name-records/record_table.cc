@@ -37,6 +37,12 @@ Result<Void> RecordTable::load(const std::string& brick_directory) {
   return file_.flush();
 }
 
+Result<Void> RecordTable::discard() {
+  while (!pending_.empty()) finish(RecordPtr(pending_.begin()->second));
+  records_.clear();
+  return file_.remove();
+}
+
 RecordLog::Entries RecordTable::snapshot() const {
   RecordLog::Entries entries;
   for (const RecordPtr& record : records_ | std::views::values) entries.push_back(encode(*record));

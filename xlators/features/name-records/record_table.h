@@ -16,6 +16,8 @@ class RecordTable {
       : owner_(owner), names_(names), log_(log) {}
 
   Result<Void> load(const std::string& brick_directory);
+  /// Drops all records after a failed load(), so that no later start applies them.
+  Result<Void> discard();
 
   /// Returns the client's session, which the first call begins.
   Session session_of(const ClientPtr& client);

@@ -228,11 +228,6 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     const Errno code = last_errno();
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
-  salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
-  if (const Result<Void> loaded = salvage_->load(); !loaded)
-    return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +
-                                         because(loaded.error().code) +
-                                         "; repair the file system or remove that directory");
   std::vector<std::string> spared = {std::string(Epochs::file_name),
                                      std::string(RecentIndex::marker_name),
                                      std::string(quota::saved_count_name)};
@@ -246,6 +241,11 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
            st.st_nlink == 1))
         spared.push_back(entry);
   }
+  salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
+  if (const Result<Void> loaded = salvage_->load(spared); !loaded)
+    return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +
+                                         because(loaded.error().code) +
+                                         "; repair the file system or remove that directory");
   // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, spared);
   if (cleaned != Errno::ok)

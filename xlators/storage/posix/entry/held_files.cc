@@ -11,7 +11,7 @@ Result<Ipc::Reply> Posix::serve_held_files(const Ipc& op) {
     TRY_VOID(purge_unlinked());
     return Ipc::Reply{};
   }
-  const InodePtr inode = inodes().find(op.xdata.get_gfid(held_files::gfid_key).value_or(Gfid()));
+  const InodePtr inode = inodes().find(op.xdata.get_gfid(keys::gfid_req).value_or(Gfid()));
   if (!inode) return raise(Errno::inval, "the sender does not keep the inode of the held file");
   Object& object = object_of(*inode);
   object.is_held = op.op == held_files::hold_ipc;

@@ -42,14 +42,20 @@ std::string Salvage::Entry::path() const {
   return fmt::format("{}/{}.{}.{}", salvage_directory, removed_s, gfid.text(), allocated_bytes);
 }
 
-Result<Void> Salvage::load() {
+Result<Void> Salvage::load(std::vector<std::string>& spared) {
   TRY(const auto kept, list_directory(salvage_directory, brick_.private_dir()));
   for (const std::string& name : kept)
     if (const std::optional<Entry> entry = parse_salvage_name(name)) add(*entry);
   TRY(const auto unlinked, list_directory(".", brick_.unlink_dir()));
   for (const std::string& name : unlinked) {
     const std::optional<Gfid> gfid = Gfid::parse(name.substr(0, Gfid::text_length));
-    if (gfid && name == salvage_mark(*gfid)) TRY_VOID(keep(brick_.unlinked(*gfid), *gfid));
+    if (!gfid || name != salvage_mark(*gfid)) continue;
+    if (std::ranges::count(spared, gfid->text()) == 0) {
+      TRY_VOID(keep(brick_.unlinked(*gfid), *gfid));
+    } else {
+      marks_.insert(*gfid);
+      spared.push_back(name);
+    }
   }
   return Void{};
 }

@@ -33,7 +33,8 @@ class Salvage {
       : brick_(brick), log_(log), now_s_(std::move(now_s)) {}
 
   /// Reads the directory, and collects the files that were marked when the brick stopped.
-  Result<Void> load();
+  /// The `spared` entries of the unlink directory stay there, and their marks are added to them.
+  Result<Void> load(std::vector<std::string>& spared);
   void set_period(std::int64_t period_s) { period_s_ = period_s; }
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t files() const { return files_; }

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "protocol/brick/salvage.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -102,7 +103,9 @@ TEST_P(AtomicNamesTest, ARecordAndItsFileOutlastAFullLogAndARestart) {
     // The record of an rmdir has the directory's xattrs, so a few of them fill the log.
     Mkdir large{.loc = Loc::of(busy, "large"), .mode = 0755};
     large.xdata.set_bytes(DictKey("user.filler"), std::string(3500, 'x'));
-    interrupt(a, replacement(a));
+    Rename repair = replacement(a);
+    repair.xdata.set_int(salvage::repair_key, 1);  // a start must not move its file to salvage
+    interrupt(a, repair);
     for (int i = 0; i < 40; ++i)
       b.send(Rmdir{.loc = Loc::of(busy, "large", b.inode(b.send(large).stat))});
     restart_bricks();
@@ -175,6 +178,20 @@ TEST_P(AtomicNamesTest, AChangeThatAnOlderClientHasSeenIsNotRolledBack) {
     this_fiber::sleep_for(5s);
     EXPECT_EQ(b.read("d/third"), "written");
     EXPECT_EQ(total("rollbacks"), 0U);
+  });
+}
+
+TEST_P(AtomicNamesTest, ABrickThatCannotOpenItsLogServesWithoutRecords) {
+  run_with_files([&](App& a, App&) {
+    const std::string log = volume.bricks[0].path + "/.glusterfs/unlink/name-records.0";
+    stop_brick(0);
+    std::filesystem::remove(log);
+    std::filesystem::create_symlink("elsewhere", log);
+    start_brick(0);
+    this_fiber::sleep_for(15s);
+    a.send(replacement(a));
+    EXPECT_EQ(total("records"), 0U);
+    EXPECT_FALSE(std::filesystem::exists(volume.bricks[0].path + "/d/new"));
   });
 }
 
