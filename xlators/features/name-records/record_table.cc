@@ -110,7 +110,7 @@ Result<Void> RecordTable::hold_file(Record& record) {
 
 Result<RecordPtr> RecordTable::begin(const ClientPtr& client, Change change, Undo undo) {
   if (records_.contains(change.id) || !client || owner_of(change) != client) return RecordPtr();
-  const auto record = std::make_shared<Record>(
+  auto record = std::make_shared<Record>(
       Record{.change = std::move(change), .undo = std::move(undo), .is_running = true});
   store(record);
   Result<Void> ready = hold_file(*record);

@@ -39,6 +39,8 @@ void NameAttempt::decide(name_votes::Outcome wanted) {
     if (wanted == aborted) agreement_.notify({.decided = {{change_.id, aborted}}});
     return;
   }
+  // Whatever has failed may be a consequence of another client's rollback.
+  is_overruled_ |= votes.known != undecided || votes.highest_promise > ballot;
   const Result<name_votes::Outcome> settled = agreement_.settle(change_);
   // Without one of the change's own connections, the daemon may have removed the records already.
   if (settled && !group_.same_session(agreement_.notify({}) & targets_, connections_).empty())

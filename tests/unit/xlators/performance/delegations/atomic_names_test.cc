@@ -170,6 +170,22 @@ TEST_P(AtomicNamesTest, ASlowClientRepeatsAChangeThatAnotherHasAborted) {
   });
 }
 
+TEST_P(AtomicNamesTest, AnAbortedCreationIsRepeatedAfterItsSlowBrickHasFailed) {
+  run_with_files([&](App& a, App& b) {
+    bool is_delayed = false;
+    const Loc name = b.name("d/third");
+    tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Mknod::name || std::exchange(is_delayed, true)) return;
+      this_fiber::sleep_for(1s);
+      EXPECT_FALSE(b.attempt(Lookup{.loc = name}));
+      stop_brick(last());
+    };
+    a.send(Mknod{.loc = a.name("d/third"), .mode = S_IFREG | 0644});
+    tap(a, last()).on_request = {};
+    EXPECT_EQ(b.error_of("d/third"), Errno::ok);
+  });
+}
+
 TEST_P(AtomicNamesTest, AChangeThatAnOlderClientHasSeenIsNotRolledBack) {
   run_with_files([&](App& a, App& b) {
     interrupt(a, Mknod{.loc = a.name("d/third"), .mode = S_IFREG | 0644});
