@@ -118,8 +118,8 @@ static void go_on(glfs_fd_t *fd, ssize_t ret, struct glfs_stat *pre, struct glfs
   chain->faults += ret != 1;
   if (--chain->left == 0)
     sem_post(&chain->done);
-  else
-    chain->faults += glfs_pwrite_async(fd, "x", 1, chain->left, 0, go_on, chain) != 0;
+  else if (glfs_pwrite_async(fd, "x", 1, chain->left, 0, go_on, chain) != 0)
+    ++chain->faults; /* After a success, the next callback owns the chain. */
   --depth;
 }
 
