@@ -54,7 +54,7 @@ def fault_of(problem):
     """The first line of a problem without its numbers, names and gfids, which identifies a fault approximately."""
     text = re.split(r", which (?:it )?cannot", problem.splitlines()[0])[0]
     text = re.sub(r"\b(k\d+\w*|race|still|\.shard|\.recycle-bin)(/[^\s:,]*)?", "PATH", text)
-    return re.sub(r"(N[.,/ -]*)+", "N ", re.sub(r"\b[0-9a-f]*\d[0-9a-f]*\b|\d+", "N", text))[:110].strip()
+    return re.sub(r"((\b[0-9a-f]*\d[0-9a-f]*\b|\d+)[.,/ -]*)+", "N ", text)[:110].strip()
 
 
 def brick_directory():
@@ -257,7 +257,7 @@ def main():
             sys.exit(f"campaign: {error}")
         return 0
     if options.report:
-        if not options.record.exists():
+        if not options.record.is_file():
             sys.exit(f"campaign: there is no record {options.record}; run a campaign first, or give --record")
         recorded = with_text(read_record(options.record), options.text)
         report(by_commit(recorded), options.marks)
