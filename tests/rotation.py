@@ -27,11 +27,10 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 from deep.checks import CAMPAIGN, Check, all_checks  # noqa: E402
-from deep.record import FAILED, NONE, PASSED, PATH, SKIPPED, Record  # noqa: E402
+from deep.record import FAILED, NONE, PASSED, PATH, RESULTS_PAGE, SKIPPED, Record  # noqa: E402
 from deep.runner import ROOT, BuildFailed, Counts, Runner, outcome_of  # noqa: E402
 from lib import needs  # noqa: E402
 
-RESULTS_PAGE = "docs/reference/testing.md"
 # Any other variable with this prefix can make a test smaller, or give it another program.
 HARMLESS_VARIABLES = {"ASHLAR_CURRENT_AWS", "ASHLAR_KUBERNETES_PATH", "ASHLAR_LINT_BASE", "ASHLAR_SCREENSHOTS",
                       "ASHLAR_FULL"}
@@ -55,6 +54,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--jobs must be at least 1")
     if options.oldest is not None and not options.oldest > 0:
         parser.error("--oldest needs a positive number of minutes")
+    if options.report and (options.names or options.word or options.oldest):
+        parser.error("--report covers the whole suite and runs nothing; give it without parts, -k and --oldest")
     return options
 
 

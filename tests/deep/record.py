@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 PATH = "tests/last-passed.tsv"
+RESULTS_PAGE = "docs/reference/testing.md"
 NONE = "-"
 PASSED, FAILED, SKIPPED, NOT_RUN = OUTCOMES = ("passed", "failed", "skipped", "not run")
 # A change of these paths leaves the product as it was.
@@ -38,8 +39,8 @@ class Record:
         return subprocess.run(["git", "-C", self.root, *words], capture_output=True, text=True)
 
     def clean_commit(self) -> str | None:
-        """Returns the commit of the work tree, or None if the tree differs from it in more than this record."""
-        status = self.git("status", "--porcelain", "--", ".", f":!{PATH}")
+        """Returns the commit of the work tree, or None if the tree differs from it in more than the results."""
+        status = self.git("status", "--porcelain", "--", ".", f":!{PATH}", f":!{RESULTS_PAGE}")
         return None if status.returncode or status.stdout else self.git("rev-parse", "--short=8", "HEAD").stdout.strip()
 
     def update(self, check: str, outcome: str, seconds: float, commit: str, build: str) -> None:

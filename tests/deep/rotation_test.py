@@ -101,6 +101,14 @@ class Rotation(unittest.TestCase):
         self.assertEqual(self.outcomes()[0], "not run")
         self.assertIn("commit your changes", rotation.obstacle_to_recording(self.record(), ""))
 
+    def test_a_report_does_not_prevent_the_next_run(self):
+        page = self.root / rotation.RESULTS_PAGE
+        page.parent.mkdir(parents=True)
+        self.commit(rotation.RESULTS_PAGE)
+        page.write_text(self.record().table())
+        rotation.report(self.record())
+        self.assertEqual(rotation.obstacle_to_recording(self.record(), ""), "")
+
     def test_a_damaged_row_is_named(self):
         (self.root / PATH).write_text("check\n<<<<<<< HEAD\n")
         self.assertRaisesRegex(ValueError, "line 2 ", self.record)
