@@ -30,6 +30,7 @@ cli_sources = files(
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
   'commands/retention.cc', 'commands/services/volume_s3.cc',
   'commands/services/volume_provisioner.cc',
+  'commands/services/credentials.cc',
   'commands/programs.cc', 'commands/volume_check.cc',
   'commands/volume_class.cc',
   'commands/services/console.cc', 'render/document.cc',

@@ -32,6 +32,7 @@ struct Arguments {
   std::string mount_point;  ///< Empty for a brick or another service.
   MountOptions mount;
   bool no_root_squash = false;
+  std::string credential;  ///< The absolute path of a client's credential; empty if it has none.
   std::vector<XlatorOverride> overrides;
 
   std::string log_file;  ///< Empty: chosen by mount point or program.

@@ -7,13 +7,16 @@
 #include <vector>
 
 #include "protocol/cluster/thin_arbiter_link.h"
+#include "protocol/credentials/admission.h"
 
 namespace ashlar {
 namespace {
 
 /// A thin arbiter serves any number of volumes over TCP, and has none of their directories.
+/// It belongs to no pool, so it knows no credentials.
 void set_thin_arbiter_options(OptionMap& options) {
-  for (const char* key : {"subdir-mount", "volume-id"}) options.erase(key);
+  for (const char* key : {"subdir-mount", "volume-id", admission::credential_option})
+    options.erase(key);
   if (const auto port = options.find("ta-remote-port"); port != options.end())
     options["remote-port"] = port->second;
   if (const auto type = options.find("transport-type");

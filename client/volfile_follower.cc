@@ -8,6 +8,7 @@
 #include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
 #include "protocol/cluster/superseded.h"
+#include "protocol/credentials/admission.h"
 #include "protocol/mount/change_forwarder.h"
 #include "protocol/s3/access_key.h"
 #include "protocol/s3/status.h"
@@ -63,6 +64,22 @@ Result<Void> mark_left_bricks(Graph& graph, const GraphSpec& next) {
 GraphSpec with_leaf_option(GraphSpec spec, std::string_view key, bool is_on) {
   for (XlatorSpec& one : spec)
     if (one.type == "protocol/client") one.options[std::string(key)] = is_on ? "on" : "off";
+  return spec;
+}
+
+bool connects_with_credential(const GraphSpec& spec) {
+  return std::ranges::any_of(spec, [](const XlatorSpec& one) {
+    return one.type == "protocol/client" && one.options.contains(admission::credential_option);
+  });
+}
+
+/// Returns `spec` with the rules of admission that `next` has.
+GraphSpec with_admission_of(const GraphSpec& next, GraphSpec spec) {
+  const XlatorSpec* server = find_type(next, "protocol/server");
+  for (XlatorSpec& one : spec)
+    for (const char* key : {admission::credential_option, admission::rules_option})
+      if (server != nullptr && one.type == server->type && server->options.contains(key))
+        one.options[key] = server->options.find(key)->second;
   return spec;
 }
 
@@ -237,7 +254,13 @@ void VolfileFollower::on_new_volfile(const std::string& volfile) {
 Result<Void> VolfileFollower::apply(const std::string& volfile) {
   const GraphSpec before = graph_->spec();
   TRY(const GraphSpec spec, spec_of(volfile));
-  TRY(const bool is_in_place, graph_->reconfigure(spec));
+  // A revocation must take effect even if the rest of the volfile cannot.
+  TRY_VOID(graph_->reconfigure(with_admission_of(spec, before)));
+  // A new graph replaces the plain connections without a moment in which the bricks are down.
+  const bool needs_new_connections =
+      connects_with_credential(spec) && !connects_with_credential(before);
+  TRY(const bool is_in_place,
+      needs_new_connections ? Result<bool>(false) : graph_->reconfigure(spec));
   if (is_in_place) {
     log_.info("the volfile's new options are in force");
     log_changes(log_, before, spec);

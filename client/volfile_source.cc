@@ -14,6 +14,7 @@
 #include "client/report_sender.h"
 #include "client/span_xlators.h"
 #include "client/thin_arbiter_links.h"
+#include "protocol/credentials/admission.h"
 #include "protocol/mount/epoch_keys.h"
 #include "protocol/mount/getspec_keys.h"
 #include "rpc/tls/secure_access.h"
@@ -165,7 +166,8 @@ void VolfileSource::fetch_again() {
   log_.warning("cannot fetch the changed volfile of {}: {}", arguments_.volfile_id,
                describe(got.error()));
   // The node may have left the pool. If it only lags behind, seek() decides when to leave it.
-  if (got.error() != Errno::again && !learned_servers_.empty()) connection->close(got.error());
+  if (got.error().origin == "tls" || (got.error() != Errno::again && !learned_servers_.empty()))
+    connection->close(got.error());
 }
 
 void VolfileSource::seek(const generation::Generation& newer, const std::string& host) {
@@ -192,12 +194,46 @@ Result<std::string> VolfileSource::await_current(Nanos deadline) {
                                   : "use the volfile that glusterd has generated since"));
 }
 
+/// Root on a node needs no credential of its own, so it asks again with the node's. Suspends.
+std::unexpected<Error> VolfileSource::refused(Errno refusal) {
+  if (refusal == admission::missing && !credential_ &&
+      offload_brief(admission::has_node_credential)) {
+    credential_ = TlsCredentials::of_file(admission::node_credential);
+    preferred_server_ = server_;
+    return fail(Errno::again, "tls", "the pool is secured");
+  }
+  return std::unexpected(admission::explain(refusal, arguments_.credential));
+}
+
+bool VolfileSource::attempt_failed(const Error& error) {
+  last_error_ = error;
+  const std::shared_ptr<TlsCredentials>& used = client_->transport_options().tls;
+  const bool is_not_admitted =
+      error == Errno::acces && error.origin == "tls" && (!used || used->is_credential());
+  if (is_not_admitted && credential_ && arguments_.credential.empty()) {
+    // This host is a node of another pool.
+    credential_ = nullptr;
+    last_error_ = admission::explain(admission::missing, "");
+  }
+  if (has_text_ || preferred_server_) return true;
+  // One server may not know of a new grant yet, so all are asked.
+  const bool has_tried_all = servers_tried_ >= servers_.size();
+  is_refused_ |= is_not_admitted && has_tried_all;
+  gave_up_ = is_refused_ || (tries_once_ && has_tried_all);
+  arrived_.notify_all();
+  return !gave_up_;
+}
+
 Result<std::string> VolfileSource::first() {
+  if (!arguments_.credential.empty()) {
+    credential_ = TlsCredentials::of_file(arguments_.credential);
+    TRY_VOID(credential_->current());
+  }
   if (!arguments_.volfile.empty())
     return offload([&] { return read_volfile_text(arguments_.volfile); });
   RpcClient::Hooks hooks;
   hooks.find = [this]() -> Result<Endpoint> {
-    client_->transport_options().tls = management_credentials();
+    client_->transport_options().tls = credential_ ? credential_ : management_credentials();
     server_ = next_server();
     return server_;
   };
@@ -210,13 +246,7 @@ Result<std::string> VolfileSource::first() {
     log_.warning("lost the volfile server {}, trying the other nodes: {}", describe(server_),
                  describe(reason));
   };
-  hooks.failed = [this](const Error& error) {
-    last_error_ = error;
-    if (has_text_) return true;
-    gave_up_ = is_refused_ || (tries_once_ && servers_tried_ >= servers_.size());
-    arrived_.notify_all();
-    return !gave_up_;
-  };
+  hooks.failed = [this](const Error& error) { return attempt_failed(error); };
   client_ = std::make_unique<RpcClient>(lane_, "glusterfs", std::move(hooks));
   client_->add(*callbacks_);
   reports_ = std::make_unique<ReportSender>(lane_, *client_, arguments_.volfile_id);
@@ -249,6 +279,8 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
   TRY(const auto reply, connection.ask<msg::GetspecReply>(msg::programs::handshake, msg::getspec,
                                                           request, lane_.now() + wait));
   if (reply.op_ret < 0) {
+    if (const auto code = static_cast<Errno>(reply.op_errno); admission::is_refusal(code))
+      return refused(code);
     is_refused_ = !has_text_;
     const char* remedy = reply.op_errno == EACCES
                              ? "it contains credentials, which only root on that server gets"
@@ -392,6 +424,12 @@ void VolfileSource::stop() {
   if (client_) client_->stop();
 }
 
+void find_default_credential(Arguments& arguments) {
+  if (const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
+      id && arguments.credential.empty())
+    arguments.credential = admission::find_credential(id->volume);
+}
+
 Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string& source_name,
                              const Arguments& arguments, const Gfid& volume_id) {
   TRY(const Volfile volfile, parse_volfile(volfile_text, source_name));
@@ -415,6 +453,10 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
       one.options["ashlar.reconnect-wait"] = "15";
       // An earlier release of the daemon would name the file of one brick.
       one.options["ashlar.near-reads"] = "off";
+    }
+    if (!arguments.credential.empty()) {
+      one.options[admission::credential_option] = arguments.credential;
+      for (const char* key : {"username", "password"}) one.options.erase(key);
     }
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;

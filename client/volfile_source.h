@@ -69,6 +69,8 @@ class VolfileSource {
   Endpoint next_server();
   void learn_servers(const Dict& xdata);
   bool is_current() const { return !generation_.is_superseded_by(newest_); }
+  std::unexpected<Error> refused(Errno refusal);
+  bool attempt_failed(const Error& error);
   void fetch_again();
   Result<Void> fetch(Connection& connection);
   Result<Gfid> ask_volume_id(Connection& connection);
@@ -88,6 +90,7 @@ class VolfileSource {
   std::optional<Endpoint> preferred_server_;  ///< For the next attempt only.
   Endpoint server_;                           ///< Of the current connection or attempt.
   std::size_t servers_tried_ = 0;
+  std::shared_ptr<TlsCredentials> credential_;  ///< That of the arguments, or else of this node.
   const bool may_use_any_node_;
   generation::Generation generation_;  ///< Of `text_`.
   generation::Generation newest_;      ///< That a volfile or a brick has shown.
@@ -108,6 +111,10 @@ class VolfileSource {
   std::function<void()> dump_wanted_;
   Nursery nursery_;
 };
+
+/// Gives a mount or a libgfapi program without a credential that of its volume in the default
+/// directory, if there is one. Blocks briefly.
+void find_default_credential(Arguments& arguments);
 
 /// Returns the graph that a volfile describes, with the implicit translators added and the command
 /// line's overrides applied.

@@ -47,6 +47,7 @@ constexpr std::string_view names_file = "it names a file on the node",
                            sets_context = "SELinux mount contexts are not supported";
 constexpr RefusedOption refused_options[] = {
     {"log-file", names_file},
+    {"credential", names_file},
     {"dump-fuse", names_file},
     {"volume-id", names_source},
     {"volume-name", names_source},

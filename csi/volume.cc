@@ -32,6 +32,11 @@ Outcome<std::shared_ptr<Volume>> Volume::open(const std::vector<std::string>& se
   const std::string hosts = fmt::format("{}", fmt::join(servers, ", "));
   if (error == ENOENT)
     return refuse(Code::not_found, fmt::format("the pool of {} has no volume {}", hosts, name));
+  if (error == EACCES)
+    return refuse(Code::unavailable,
+                  fmt::format("the driver has no valid credential for volume {0}, and its log says "
+                              "why; put {0}.pem into the Secret that credentials.secretName names",
+                              name));
   if (error == ENOTCONN)
     return refuse(Code::unavailable, fmt::format("cannot reach volume {} through {}; check that "
                                                  "glusterd runs there and that port 24007 is open",

@@ -2,6 +2,7 @@
 #include "glusterd/bitrot/bitrot.h"
 #include "glusterd/classes/classes.h"
 #include "glusterd/console/listener.h"
+#include "glusterd/credentials/credentials.h"
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/glusterd.h"
 #include "glusterd/handlers/handlers.h"
@@ -46,6 +47,7 @@ void add_features(Services& services) {
   add_feature<Quotas>(services);
   add_feature<Snapshots>(services);
   add_feature<GeorepSupervisor>(services);
+  add_feature<Credentials>(services);
   add_feature<Heal>(services);
   add_feature<Qos>(services);
   add_feature<StorageClasses>(services);

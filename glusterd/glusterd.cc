@@ -54,7 +54,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
           [this](const std::string& path, std::uint16_t port) { record_port(path, port); },
           [this](const std::string& path) { return is_brick_starting(path); }),
       listener_(
-          lane, transport_options(settings), settings.working_directory, remote_connections_max(),
+          lane, services_.access, transport_options(settings), settings.working_directory,
+          remote_connections_max(),
           [this](Transport& transport, PendingConnections::TicketPtr ticket) {
             cli_.serve(transport, std::move(ticket));
           },
@@ -71,6 +72,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
 }
 
 void Glusterd::wake_components() {
+  // The rules of admission are in all volfiles, as the peers are.
+  if (services_.access.take_change()) services_.handshake.announce_change({.peers = true});
   for (Component* component : services_.components()) component->wake();
   pool_changed_.notify_all();
 }

@@ -19,6 +19,7 @@ glusterd_sources = files(
   'state/classes/apply_classes.cc',
   'state/apply_console.cc',
   'state/size/state_size.cc', 'store/catalog_files.cc',
+  'state/access/apply_access.cc',
 )
 glusterd_deps = [class_protocol_dep, cli_protocol_dep, core_dep, quota_protocol_dep, s3_protocol_dep, volfiles_dep, fmt_dep,
   nlohmann_json_dep]
@@ -88,6 +89,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'health/ok_to_stop.cc', 'health/stop_verdict.cc', 'health/thin_arbiter.cc',
   'pool/channels.cc', 'commands/checks/existing_files.cc', 'handlers/peer_rename.cc',
   'salvage/volume_salvage.cc',
+  'credentials/commands.cc', 'credentials/report.cc', 'credentials/survey.cc', 'server/guarded_program.cc',
+  'services/pool_access.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -11,6 +11,7 @@
 #include <set>
 
 #include "client/places.h"
+#include "client/volfile_source.h"
 #include "core/log_settings.h"
 #include "core/options.h"
 #include "core/units.h"
@@ -68,6 +69,12 @@ Apply timeout(double MountOptions::* member) {
 
 Result<Void> set_subdir(Arguments& a, const std::string& value) {
   a.mount.subdir = value;
+  return Void{};
+}
+
+Result<Void> set_credential(Arguments& a, const std::string& value) {
+  if (!value.starts_with('/')) return fail(Errno::inval, {}, "the absolute path of a file");
+  a.credential = value;
   return Void{};
 }
 
@@ -246,6 +253,7 @@ const std::vector<Row>& rows() {
        "socket, tcp, unix or rdma; with rdma the volume file still comes over tcp", set_transport},
       {"volfile-id", 0, one, "KEY", "'key' of the volfile to be fetched from server",
        text(&Arguments::volfile_id)},
+      {"credential", 0, one, "FILE", "Credential from 'gluster volume authorize'", set_credential},
       {"volume-name", 0, one, "XLATOR-NAME", "Root of the graph [default: the last volume]",
        text(&Arguments::volume_name)},
       {"xlator-option", 0, one, "XLATOR-NAME.OPTION=VALUE",
@@ -503,6 +511,7 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   TRY_VOID(check_together(arguments, given));
   TRY_VOID(apply_immutable(arguments, given));
   TRY_VOID(apply_idmap(arguments.mount));
+  if (!arguments.mount_point.empty()) find_default_credential(arguments);
   return arguments;
 }
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from costs.experiment import MIB, Values, client_for, experiment, sized
-from costs.turns import SETTINGS, compare_turns, side_of
+from costs.turns import SETTINGS, Side, compare_turns, side_of
 from lib.bitrot import BLOCK, bitrot, enable, read_direct, scrub_status
 from lib.disks import DiskVolume
 from lib.shell import run
@@ -41,7 +41,12 @@ def _files_and_streams(box: Any, options: Namespace, switch: Callable[[Any, bool
         volume = DiskVolume.on_disks(node, "single", name=f"vol{number}")
         switch(volume, is_on)
         sides.append(side_of(is_on, volume, client.mount(node, volume.name)))
-        _stream(sides[-1].folder)
+    return compare_files_and_streams(sides, options)
+
+
+def compare_files_and_streams(sides: list[Side], options: Namespace) -> Values:
+    for side in sides:
+        _stream(side.folder)
     turns = sized(options, 4, smoke=1)
     yield from compare_turns(sides, sized(options, 5, smoke=1), turns)
     yield from compare_turns(sides, sized(options, 9, smoke=1), turns, _stream)

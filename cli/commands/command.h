@@ -81,6 +81,7 @@ struct Command {
 
 /// All commands, group by group.
 std::span<const Command> console_commands();
+std::span<const Command> credential_commands();
 std::span<const Command> doctor_commands();
 std::span<const Command> global_commands();
 std::span<const Command> health_commands();

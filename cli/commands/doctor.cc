@@ -54,7 +54,7 @@ std::string one_line(std::string text) {
 
 std::string findings_text(const Json& findings) {
   std::string lines;
-  for (const char* state : {"problem", "warning", "good"}) {
+  for (const char* state : {"problem", "warning", "note", "good"}) {
     for (const Json& one : findings) {
       if (text(one, "state") != state) continue;
       lines +=

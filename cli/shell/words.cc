@@ -20,10 +20,22 @@ std::string_view word_at(const Command& command, std::size_t depth) {
 
 /// Commands that were added when scripts could already abbreviate others with the same first
 /// letters. Such an abbreviation keeps its meaning: "volume a" is "volume add-brick".
-constexpr std::string_view later_commands[] = {
-    "health",       "peer replace", "snapshot diff", "snapshot schedule", "system:: check-classic",
-    "volume audit", "volume qos",   "volume s3",     "volume spare",      "volume provisioner",
-    "volume check", "volume class", "health mute",   "health unmute",     "peer rename"};
+constexpr std::string_view later_commands[] = {"health",
+                                               "peer replace",
+                                               "snapshot diff",
+                                               "snapshot schedule",
+                                               "system:: check-classic",
+                                               "volume audit",
+                                               "volume qos",
+                                               "volume s3",
+                                               "volume spare",
+                                               "volume provisioner",
+                                               "volume check",
+                                               "volume class",
+                                               "health mute",
+                                               "health unmute",
+                                               "peer rename",
+                                               "volume authorize"};
 
 }  // namespace
 
@@ -45,6 +57,8 @@ WordTree::Step WordTree::step(std::span<const Command* const> candidates, std::s
     if (std::ranges::count(later_commands, command->words) == 0) earlier.insert(next);
   }
   if (!matching.contains(word) && !earlier.empty()) matching = earlier;
+  // "volume au" meant "volume audit" before there was "volume authorize".
+  if (matching.contains("audit")) matching.erase("authorize");
   std::string_view chosen;
   if (matching.contains(word)) chosen = word;
   // Where an argument may follow, abbreviations do not count: a volume may be called "h".
@@ -94,7 +108,7 @@ WordTree::WordTree() {
         volume_option_commands(),  volume_profile_commands(), volume_maintenance_commands(),
         volume_salvage_commands(), volume_spare_commands(),   volume_view_commands(),
         volume_quota_commands(),   volume_s3_commands(),      volume_provisioner_commands(),
-        volume_qos_commands()})
+        volume_qos_commands(),     credential_commands()})
     for (const Command& command : group) commands_.push_back(&command);
 }
 

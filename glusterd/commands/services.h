@@ -59,6 +59,7 @@ struct Services {
   CreationJournal journal{disk, settings.working_directory};
   const ThisNode node{settings.bind_address};
   Pool pool{lane, settings, cluster, disk, node};
+  PoolAccess access{lane, cluster, pool, disk};
   Portmap portmap;
   Bricks bricks{lane, settings, cluster, portmap, pool};
   OrphanRollback orphan_rollback{cluster, pool, bricks, journal};
@@ -67,7 +68,7 @@ struct Services {
   Rebalances rebalances{lane, settings, cluster, pool, disk};
   Hooks hooks{settings.working_directory + "/hooks/1", settings.hooks_directory};
   GraphCheck graph_check{lane, settings};
-  HandshakeProgram handshake{settings, cluster};
+  HandshakeProgram handshake{settings, cluster, access};
   /// Executes an operation as if the gluster command had sent it. Suspends.
   std::function<cli_protocol::Reply(const cli_protocol::Request&)> run_command;
   std::vector<std::unique_ptr<Feature>> features;

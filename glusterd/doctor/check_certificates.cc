@@ -95,7 +95,8 @@ void check_certificates(Services& services, Findings& findings) {
     for (const char* name : {"glusterfs.pem", "glusterfs.ca"})
       remedies[default_tls_file(name)] = "Clients and bricks need it for TLS: renew it";
     for (const auto& [path, remedy] : remedies) check_file(path, remedy, findings);
-    for (const std::string& key : {pool + "/node.key", std::string("/etc/ssl/glusterfs.key")})
+    for (const std::string& key :
+         {pool + "/node.key", pool + "/credential.pem", std::string("/etc/ssl/glusterfs.key")})
       check_key(key, findings);
   });
   findings.otherwise_good(

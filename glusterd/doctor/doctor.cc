@@ -50,7 +50,7 @@ void check_setup(Services& services, const std::vector<Pool::Node>& peers, Findi
 }
 
 nlohmann::json findings_json(const Findings& findings) {
-  constexpr std::array words = {"good", "warning", "problem"};  // in the order of Finding::State
+  constexpr std::array words = {"good", "warning", "problem", "note"};  // as in Finding::State
   nlohmann::json list = nlohmann::json::array();
   for (const Finding& one : findings.list())
     list.push_back({{"topic", one.topic},

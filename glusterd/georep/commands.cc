@@ -48,7 +48,7 @@ Outcome<std::string> promote_georep(Services& services, const VolumeRecord& reco
                                     const ChangeGeorep& command) {
   TRY_VOID(services.cluster.preview(command));
   const Outcome<Void> closed = record.volume.status == VolumeStatus::started
-                                   ? close_secondary(services.settings, record)
+                                   ? close_secondary(services, record)
                                    : refuse("it is not started");
   if (!closed && !command.force)
     return refuse(fmt::format(
@@ -57,7 +57,7 @@ Outcome<std::string> promote_georep(Services& services, const VolumeRecord& reco
   TRY_VOID(services.cluster.commit(command));
   services.feature<GeorepSupervisor>().reconcile();
   const Outcome<std::string> found =
-      closed ? salvage_secondary(services.settings, record) : std::unexpected(closed.error());
+      closed ? salvage_secondary(services, record) : std::unexpected(closed.error());
   return fmt::format(
       "Volume {} is writable, and no longer a secondary{}", command.volume,
       found

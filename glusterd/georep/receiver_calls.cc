@@ -44,12 +44,13 @@ Result<Dict> call_graph(const Settings& settings, const Volfile& volfile, Ipc re
 }
 
 /// Sends the request to a receiver that runs in this process.
-Outcome<Dict> call_own_receiver(const Settings& settings, const VolumeRecord& secondary,
+Outcome<Dict> call_own_receiver(const Services& services, const VolumeRecord& secondary,
                                 std::uint32_t request) {
   Volfile volfile = georep_receiver_volfile(with_effective_options(secondary.volume),
                                             secondary.georep.acceptance);
   volfile.volumes.pop_back();  // protocol/server
-  return or_refuse(call_graph(settings, volfile, {.op = request}));
+  services.access.equip(volfile, secondary.volume.name, PoolAccess::own_process());
+  return or_refuse(call_graph(services.settings, volfile, {.op = request}));
 }
 
 }  // namespace
@@ -64,18 +65,38 @@ std::optional<std::string> explain_missing_receiver(const GeorepTarget& target,
       target.host, target.volume);
 }
 
+std::string find_secondary_credential(const GeorepTarget& target) {
+  return offload_brief(
+      [&] { return admission::find_credential(target.host + '.' + target.volume); });
+}
+
+void set_secondary_credential(Volfile& volfile, const GeorepTarget& target,
+                              const std::string& path) {
+  for (VolumeBlock& block : volfile.volumes)
+    if (const std::string* remote = block.option("remote-subvolume");
+        !path.empty() && remote != nullptr && *remote == georep_receiver_name(target.volume))
+      block.set(admission::credential_option, path);
+}
+
 Outcome<ProbedSecondary> probe_secondary(const Settings& settings, const Volume& primary,
                                          const GeorepTarget& target) {
   Ipc request{.op = georep::ipc::probe};
   request.xdata.set_gfid(georep::keys::primary, primary.id);
   if (is_enabled(primary, "features.shard")) request.xdata.set_int(georep::keys::sharded, 1);
-  const Result<Dict> reply =
-      call_graph(settings, georep_link_volfile(primary, target), std::move(request));
-  if (!reply && reply.error().detail.contains("SETVOLUME") && reply.error() == Errno::acces)
+  Volfile link = georep_link_volfile(primary, target);
+  set_secondary_credential(link, target, find_secondary_credential(target));
+  const Result<Dict> reply = call_graph(settings, link, std::move(request));
+  if (!reply && reply.error().detail == admission::explain(admission::missing, "").detail)
     return refuse(fmt::format(
-        "{} does not accept the certificate of this node; give its common name to 'gluster volume "
-        "geo-replication {} accept' there",
-        target.host, target.volume));
+        "the pool of {0} is secured, and the credential {2}/{0}.{1}.pem is missing; create it "
+        "there with 'gluster volume authorize {1} NAME', and copy it to every node here",
+        target.host, target.volume, admission::default_directory));
+  if (!reply && reply.error().detail.contains("SETVOLUME") && reply.error() == Errno::acces)
+    return refuse(
+        fmt::format("{} does not accept the certificate of this node; give its common name, or "
+                    "that of its credential, to 'gluster volume "
+                    "geo-replication {} accept' there",
+                    target.host, target.volume));
   if (!reply && reply.error() == Errno::acces)
     return refuse(fmt::format("no TLS connection to {}: {}", target.host, reply.error().detail));
   if (!reply) {
@@ -94,14 +115,14 @@ Outcome<ProbedSecondary> probe_secondary(const Settings& settings, const Volume&
   return ProbedSecondary{*id, std::string(reply->get_text(georep::keys::hosts).value_or(""))};
 }
 
-Outcome<Void> close_secondary(const Settings& settings, const VolumeRecord& secondary) {
-  TRY_VOID(call_own_receiver(settings, secondary, georep::ipc::promote));
+Outcome<Void> close_secondary(const Services& services, const VolumeRecord& secondary) {
+  TRY_VOID(call_own_receiver(services, secondary, georep::ipc::promote));
   return Void{};
 }
 
-Outcome<std::string> salvage_secondary(const Settings& settings, const VolumeRecord& secondary) {
+Outcome<std::string> salvage_secondary(const Services& services, const VolumeRecord& secondary) {
   namespace keys = georep::keys;
-  TRY(const Dict reply, call_own_receiver(settings, secondary, georep::ipc::salvage));
+  TRY(const Dict reply, call_own_receiver(services, secondary, georep::ipc::salvage));
   const std::string_view directory = reply.get_text(keys::lost_and_found).value_or("");
   const std::string list = fmt::format("{}/{}", directory, reply.get_text(keys::list).value_or(""));
   std::string lines;

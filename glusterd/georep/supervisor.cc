@@ -8,6 +8,7 @@
 
 #include "core/options.h"
 #include "glusterd/georep/config.h"
+#include "glusterd/georep/receiver_calls.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/cluster/generation.h"
@@ -43,6 +44,17 @@ bool GeorepSupervisor::runs_workers_of(const Volume& volume) const {
 }
 
 ProcessSpecs GeorepSupervisor::wanted() {
+  std::map<std::string, GeorepTarget> targets;
+  for (const auto& [name, record] : cluster_.state().volumes)
+    for (const GeorepSession& session : record.georep.sessions)
+      targets[session.url()] = session.secondary;
+  std::map<std::string, std::string> credentials;
+  for (const auto& [url, target] : targets) credentials[url] = find_secondary_credential(target);
+  access_.credential();  // the processes need its file
+  const auto text_of = [this](Volfile volfile, const std::string& volume) {
+    access_.equip(volfile, volume, PoolAccess::own_process());
+    return print_volfile(volfile);
+  };
   ProcessSpecs all;
   const auto add = [&](const std::string& key, const std::string& volfile,
                        const std::string& volume, const std::string& secondary) {
@@ -56,7 +68,7 @@ ProcessSpecs GeorepSupervisor::wanted() {
     const Volume volume = with_effective_options(record.volume);
     if (georep.is_secondary() &&
         std::ranges::count(volume.bricks, cluster_.state().node, &Brick::node) > 0)
-      add(name + ".receiver", print_volfile(georep_receiver_volfile(volume, georep.acceptance)),
+      add(name + ".receiver", text_of(georep_receiver_volfile(volume, georep.acceptance), name),
           name, "");
     for (const GeorepSession& session : georep.sessions) {
       if (session.state != "Started" || !runs_workers_of(volume)) continue;
@@ -70,8 +82,9 @@ ProcessSpecs GeorepSupervisor::wanted() {
           session.checkpoint_s);
       if (!georep.last_loss.is_null())
         volfile.volumes.back().set("last-loss", georep.last_loss.text());
+      set_secondary_credential(volfile, session.secondary, credentials[session.url()]);
       add_georep_links(volfile, secondary_hosts(session));
-      text += print_volfile(volfile);
+      text += text_of(std::move(volfile), name);
       add(fmt::format("{}.{}.{}.worker", name, session.secondary.host, session.secondary.volume),
           text, name, session.url());
     }

@@ -25,6 +25,7 @@ class GeorepSupervisor final : public Feature, public ProcessSupervisor {
         settings_(services.settings),
         cluster_(services.cluster),
         pool_(services.pool),
+        access_(services.access),
         portmap_(services.portmap) {}
 
   std::vector<Component*> components() override { return {this}; }
@@ -61,6 +62,7 @@ class GeorepSupervisor final : public Feature, public ProcessSupervisor {
   const Settings& settings_;
   Cluster& cluster_;
   Pool& pool_;
+  PoolAccess& access_;
   Portmap& portmap_;
   std::map<std::string, Role> roles_;  // of the processes that have a volfile, by key
 };

@@ -121,6 +121,10 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
     for (const Brick& brick : services.bricks.local_bricks(record.volume)) bricks.push_back(brick);
   TRY(const std::string target,
       offload([&] { return check_target(given, services.settings.working_directory, bricks); }));
+  if (state.settings.access.is_secured() || !state.settings.access.grants.empty())
+    return refuse(
+        "GlusterFS cannot enforce grants, and would admit every client. Run 'gluster pool secure "
+        "off' and revoke all grants first");
   TRY_VOID(check_no_rebalance(services, state));
   TRY(const std::vector<std::string> with_classes, drop_classes(state));
   for (const std::string& name : with_classes) services.rebalances.class_runs.stop(name);

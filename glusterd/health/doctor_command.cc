@@ -44,6 +44,12 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   check_operation(services, facts, findings);
   check_connections(services, findings);
   check_setup(services, all_connected_peers(services), findings);
+  if (services.cluster.state().settings.access.is_secured())
+    findings.good("access", "the pool is secured");
+  else
+    findings.add({"access", Finding::State::note, "the pool is open: clients need no credential",
+                  "To close it, run 'gluster volume authorize' for each client, and then 'gluster "
+                  "pool secure'"});
   check_other_nodes(services, findings);
   return findings_json(findings);
 }

@@ -11,7 +11,7 @@
 namespace ashlar::glusterd {
 
 struct Finding {
-  enum class State { good, warning, problem };
+  enum class State { good, warning, problem, note };
   std::string topic;  // "bricks", "names", …
   State state = State::good;
   std::string text;

@@ -96,6 +96,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"port-unreachable", "ports", "ports of bricks cannot be reached", of_pool},
     {"certificate-expiring", "certificates", "certificates expire soon", of_pool},
     {"certificate-invalid", "certificates", "certificates have expired or cannot be read", of_pool},
+    {"grant-expiring", "certificates", "grants expire within 14 days, or have expired", of_volume},
     {"key-readable", "certificates", "other users than root can read keys", of_pool},
     {"option-ignored", "options", "options of GlusterFS have no effect", of_volume},
     {"feature-inherited", "features", "snapshots or sessions of GlusterFS need attention", of_volume},

@@ -76,7 +76,12 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
     if (is_remote) deadline.emplace(transport, remote_timeout);
     const Result<Request> request = cli_protocol::decode_request(*message);
     const Reply reply =
-        request ? answer(*request, is_remote) : error_reply({.text = request.error().detail});
+        !services_.access.admit(transport)
+            ? error_reply(
+                  {.text = "the pool is secured; run the command as root on one of its nodes",
+                   .op_errno = EACCES})
+        : request ? answer(*request, is_remote)
+                  : error_reply({.text = request.error().detail});
     Result<Void> sent = frames.send(cli_protocol::encode(reply));
     if (!sent && sent.error() == Errno::fbig)
       sent = frames.send(cli_protocol::encode(error_reply({.text = sent.error().detail})));

@@ -103,6 +103,12 @@ void ManagementListener::serve(std::unique_ptr<Transport> transport,
   const bool is_unix_socket = prefixed->peer().host.empty();
   const std::shared_ptr<TlsCredentials> credentials =
       is_unix_socket ? nullptr : management_credentials(working_directory_);
+  if (!is_unix_socket && asks_for_credential(head, credentials != nullptr))
+    if (std::shared_ptr<TlsCredentials> own = access_.credential())
+      return serve_secure(std::move(prefixed), std::move(ticket), std::move(own));
+  if (asks_for_credential(head, true))
+    return log_.warning("{} has a credential, but this pool has issued none",
+                        prefixed->peer().text);
   if (credentials) {
     if (is_tls) return serve_secure(std::move(prefixed), std::move(ticket), credentials);
     return log_.warning(

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "core/sync.h"
+#include "glusterd/server/guarded_program.h"
 #include "rpc/connection.h"
 #include "rpc/transport/transport.h"
 
@@ -16,7 +18,7 @@ namespace ashlar::glusterd {
 /// The first byte identifies the protocol: 0x80 or more for an ONC RPC record, 0x00 or 0x01 for a
 /// CLI frame (docs/internals/cli-protocol.md), 0x16 for TLS. Nodes of a pool and provisioners
 /// always use TLS and name their protocol in the ClientHello. If the file secure-access exists, all
-/// other network connections must use TLS too.
+/// other network connections must use TLS too. A client with a credential always does.
 class ManagementListener {
  public:
   /// Serves one CLI connection until it closes. `ticket` is released after the first request; it
@@ -28,10 +30,11 @@ class ManagementListener {
 
   /// working_directory  the directory that may contain the file secure-access
   /// remote_max         the maximum number of concurrent network connections
-  ManagementListener(Lane& lane, TransportOptions options, std::string working_directory,
-                     std::size_t remote_max, ServeCli serve_cli, ServeNode serve_node,
-                     ServeNode serve_provisioner)
+  ManagementListener(Lane& lane, PoolAccess& access, TransportOptions options,
+                     std::string working_directory, std::size_t remote_max, ServeCli serve_cli,
+                     ServeNode serve_node, ServeNode serve_provisioner)
       : lane_(lane),
+        access_(access),
         options_(std::move(options)),
         remote_max_(remote_max),
         working_directory_(std::move(working_directory)),
@@ -40,7 +43,7 @@ class ManagementListener {
         serve_provisioner_(std::move(serve_provisioner)) {}
 
   /// Serves the program on all later connections. The program must outlive the listener.
-  void add(Program& program) { programs_.push_back(&program); }
+  void add(Program& program) { programs_.push_back(&guards_.emplace_back(program, access_)); }
   /// Suspends. errors  as listen_transport
   Result<Void> listen(const Endpoint& endpoint);
   /// Closes everything and waits for it. Suspends.
@@ -55,6 +58,7 @@ class ManagementListener {
                     std::shared_ptr<TlsCredentials> credentials);
 
   Lane& lane_;
+  PoolAccess& access_;
   const TransportOptions options_;
   const std::size_t remote_max_;
   const std::string working_directory_;
@@ -62,6 +66,7 @@ class ManagementListener {
   const ServeNode serve_node_;
   const ServeNode serve_provisioner_;
   const Log log_{"management"};
+  std::list<GuardedProgram> guards_;
   std::vector<Program*> programs_;
   // All clients of a large pool may connect at once.
   PendingConnections pending_connections_{lane_, "management", {.count_max = 2048}};

@@ -90,6 +90,33 @@ Spec HandshakeProgram::find_volfile(const std::string& key, bool is_trusted,
   });
 }
 
+/// The rules are added after the last suspension, so a later reply never has older ones. Suspends.
+Spec HandshakeProgram::volfile_for(Connection& connection, const std::string& key,
+                                   std::pair<std::int64_t, std::int64_t> op_versions) {
+  const Result<PoolAccess::Caller> caller = access_.admit(connection.transport());
+  if (!caller) return std::unexpected(static_cast<std::int32_t>(caller.error().code));
+  Spec spec = find_volfile(key, caller->is_root_here, op_versions);
+  if (!spec || !access_.credential()) return spec;
+  Result<Volfile> volfile = parse_volfile(*spec, key);
+  if (!volfile) {
+    Log("management").error("cannot serve a damaged volfile: {}", describe(volfile.error()));
+    return std::unexpected(EINVAL);
+  }
+  access_.equip(*volfile, access_.volume_of(key), *caller);
+  return print_volfile(*volfile);
+}
+
+std::set<std::string> HandshakeProgram::plain_snapshot_clients() const {
+  std::set<std::string> clients;
+  for (const auto& [connection, watched] : watching_)
+    for (const auto& [key, subject] : watched)
+      if (const PeerAddress& peer = connection->peer();
+          !subject.snapshot.is_null() && !peer.is_privileged && !peer.certified_name)
+        clients.insert(
+            fmt::format("a snapshot of volume {}: a client on {}", subject.volume, peer.host));
+  return clients;
+}
+
 void HandshakeProgram::serve(IncomingCall& call) {
   switch (call.procedure()) {
     case msg::getspec:
@@ -122,7 +149,7 @@ void HandshakeProgram::getspec(IncomingCall& call) {
     watched[key] = subject;
   else
     watched[""] = {};
-  Spec spec = find_volfile(request->key, peer.is_privileged, versions);
+  Spec spec = volfile_for(connection, request->key, versions);
   if (!spec && spec.error() == EACCES) {
     Log("management")
         .warning("{} may not have the volfile {}: it is not root on this node", peer.text,

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "glusterd/services/pool_access.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
 #include "rpc/connection.h"
@@ -18,10 +19,11 @@ using Spec = std::expected<std::string, std::int32_t>;
 
 class HandshakeProgram final : public Program {
  public:
-  HandshakeProgram(const Settings& settings, const Cluster& cluster)
+  HandshakeProgram(const Settings& settings, const Cluster& cluster, PoolAccess& access)
       : Program(msg::programs::handshake, "GlusterFS Handshake"),
         settings_(settings),
-        cluster_(cluster) {}
+        cluster_(cluster),
+        access_(access) {}
 
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { watching_.erase(&connection); }
@@ -43,6 +45,8 @@ class HandshakeProgram final : public Program {
   void announce_change(const Change& change);
   /// Asks the client with that pid on that host to write a statedump. Does not suspend.
   void ask_for_statedump(const std::string& address, std::uint32_t pid);
+  /// Describes the clients that have mounted a snapshot without a credential.
+  std::set<std::string> plain_snapshot_clients() const;
 
  private:
   /// What a requested volfile depends on, besides the pool's options and peers.
@@ -53,12 +57,15 @@ class HandshakeProgram final : public Program {
   };
   Subject subject_of(const std::string& key) const;
   bool is_affected(const Subject& subject, const Change& change) const;
+  Spec volfile_for(Connection& connection, const std::string& key,
+                   std::pair<std::int64_t, std::int64_t> op_versions);
   void getspec(IncomingCall& call);
   void volume_info(IncomingCall& call);
   void snapshot_info(IncomingCall& call);
 
   const Settings& settings_;
   const Cluster& cluster_;
+  PoolAccess& access_;
   std::map<VolfileKind, Generator> generators_;
   std::map<Connection*, std::map<std::string, Subject>> watching_;  // by the key of the request
 };

@@ -53,6 +53,10 @@ Outcome<Change> apply_command(ClusterState& state, const AddS3Key& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveS3Key& command);
 Outcome<Change> apply_command(ClusterState& state, const AddProvisioner& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveProvisioner& command);
+Outcome<Change> apply_command(ClusterState& state, const CreateAuthority& command);
+Outcome<Change> apply_command(ClusterState& state, const SetAccessMode& command);
+Outcome<Change> apply_command(ClusterState& state, const AddGrant& command);
+Outcome<Change> apply_command(ClusterState& state, const RemoveGrant& command);
 Outcome<Change> apply_command(ClusterState& state, const SwitchConsole& command);
 Outcome<Change> apply_command(ClusterState& state, const AddConsoleToken& command);
 Outcome<Change> apply_command(ClusterState& state, const RemoveConsoleToken& command);
@@ -60,8 +64,11 @@ Outcome<Change> apply_command(ClusterState& state, const SetMute& command);
 
 /// The names of the volumes that have S3 settings but do not exist.
 std::vector<std::string> orphaned_s3_gateways(const ClusterState& state);
-/// The same for provisioners.
+/// The same for provisioners, and for grants.
 std::vector<std::string> orphaned_provisioners(const ClusterState& state);
+std::vector<std::string> orphaned_grants(const ClusterState& state);
+/// errors  the command would leave a volume of a secured pool with RDMA alone
+Outcome<Void> check_transport_is_secure(const ClusterState& state, const Command& command);
 
 /// Drops the spares of deleted volumes, and those whose directory overlaps a brick. Returns whether
 /// it changed the state.

@@ -192,16 +192,15 @@ struct ResetUuid {
   Gfid uuid;
 };
 
-using Command =
-    std::variant<CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks,
-                 Decommission, ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot,
-                 FinishSnapshot, FinishClone, EndCapture, DropSnapshot, ActivateSnapshot,
-                 RestoreSnapshot, FinishSnapshotBricks, ConfigureSnapshots, ScheduleSnapshots,
-                 SetOptions, ResetOptions, ProfileVolume, SwitchGranularHeal, BarrierVolume,
-                 ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota, SetQuotaLimits, LabelNode,
-                 SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
-                 ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key,
-                 AddProvisioner, RemoveProvisioner, ChangeClasses, SwitchConsole, AddConsoleToken,
-                 RemoveConsoleToken, SetMute, RenameHost>;
+using Command = std::variant<
+    CreateVolume, StartVolume, StopVolume, DeleteVolume, AddBricks, RemoveBricks, Decommission,
+    ReplaceBrick, RemoveThinArbiter, DeleteSnapshot, BeginSnapshot, FinishSnapshot, FinishClone,
+    EndCapture, DropSnapshot, ActivateSnapshot, RestoreSnapshot, FinishSnapshotBricks,
+    ConfigureSnapshots, ScheduleSnapshots, SetOptions, ResetOptions, ProfileVolume,
+    SwitchGranularHeal, BarrierVolume, ResetUuid, SetBitrot, ChangeGeorep, SwitchQuota,
+    SetQuotaLimits, LabelNode, SetMaintenance, ForgetNode, AddSpare, RemoveSpare, UseSpare, CatchUp,
+    ChangeWebhook, SetEventOption, SetQosRule, SwitchS3, AddS3Key, RemoveS3Key, AddProvisioner,
+    RemoveProvisioner, ChangeClasses, SwitchConsole, AddConsoleToken, RemoveConsoleToken, SetMute,
+    RenameHost, CreateAuthority, SetAccessMode, AddGrant, RemoveGrant>;
 
 }  // namespace ashlar::glusterd

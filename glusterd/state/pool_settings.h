@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "glusterd/state/access/access.h"
 #include "protocol/s3/access_key.h"
 #include "volfiles/volume.h"
 
@@ -96,6 +97,7 @@ struct PoolSettings {
   std::map<std::string, std::vector<Provisioner>> provisioners = {};
   ConsoleSettings console = {};
   std::vector<Mute> mutes = {};  ///< Some may have expired.
+  AccessSettings access = {};
 
   /// The defaults for a node that has no entry.
   NodeSettings of_node(const Gfid& node) const {

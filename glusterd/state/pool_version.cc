@@ -59,7 +59,8 @@ bool needs_version_4(const Command& command) {
 
 // A command that is not listed here needs the newest version, so a new command is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
-  if (is_one_of<RenameHost>(command)) return 6;
+  if (is_one_of<RenameHost, CreateAuthority, SetAccessMode, AddGrant, RemoveGrant>(command))
+    return 6;
   if (needs_version_5(command)) return 5;
   if (needs_version_4(command)) return 4;
   const std::uint32_t of_options = version_of_options(command);

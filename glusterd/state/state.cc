@@ -16,6 +16,8 @@ Outcome<Change> ClusterState::apply(const Command& command) {
   // name must not inherit them.
   const std::vector<std::string> orphaned_before = orphaned_s3_gateways(*this);
   const std::vector<std::string> tokens_before = orphaned_provisioners(*this);
+  const std::vector<std::string> grants_before = orphaned_grants(*this);
+  TRY_VOID(check_transport_is_secure(*this, command));
   TRY(Change change,
       std::visit([this](const auto& one) { return apply_command(*this, one); }, command));
   if (drop_used_spares(*this)) change.settings = true;
@@ -25,6 +27,9 @@ Outcome<Change> ClusterState::apply(const Command& command) {
   for (const std::vector<std::string>& orphaned : {tokens_before, orphaned_provisioners(*this)})
     for (const std::string& volume : orphaned)
       if (settings.provisioners.erase(volume) > 0) change.settings = true;
+  for (const std::vector<std::string>& orphaned : {grants_before, orphaned_grants(*this)})
+    for (const std::string& volume : orphaned)
+      if (settings.access.grants.erase(volume) > 0) change.settings = true;
   return change;
 }
 

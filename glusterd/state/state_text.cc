@@ -168,9 +168,17 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Provisioner, name, directory, to
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ConsoleToken, name, digest, is_operator)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ConsoleSettings, port, tokens)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Mute, code, volume, until_s)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Grant, name, key, is_read_only, created_s,
+                                                expires_s)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessSettings, authority_certificate,
+                                                authority_key, mode, grants, revision)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(PoolSettings, nodes, spares, webhooks,
                                                 event_options, s3_gateways, provisioners, console,
-                                                mutes)
+                                                mutes, access)
+ASHLAR_COMMAND(CreateAuthority, "create-authority", certificate, key)
+ASHLAR_COMMAND(SetAccessMode, "set-access-mode", from, to)
+ASHLAR_COMMAND(AddGrant, "add-grant", volume, grant)
+ASHLAR_COMMAND(RemoveGrant, "remove-grant", volume, name, id)
 ASHLAR_COMMAND(SwitchConsole, "switch-console", port, first_tokens)
 ASHLAR_COMMAND(AddConsoleToken, "add-console-token", token)
 ASHLAR_COMMAND(RemoveConsoleToken, "remove-console-token", name)

@@ -11,6 +11,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/thin_arbiter_report.h"
+#include "protocol/credentials/admission.h"
 #include "protocol/handshake_keys.h"
 
 namespace ashlar {
@@ -57,6 +58,18 @@ Json processes_json(const Graph& graph) {
                          {"lacks_thin_arbiter", has_call(thin_arbiter_report::connecting_call)}});
   }
   return processes;
+}
+
+Result<Json> admission_json(Graph& graph) {
+  const auto* server = dynamic_cast<const admission::Enforcer*>(&graph.top());
+  if (server == nullptr) return fail(Errno::opnotsupp, "brick", "this process serves no clients");
+  Json clients = Json::array();
+  for (const admission::Enforcer::Visitor& one : server->visitors())
+    clients.push_back({{"uid", one.uid},
+                       {"process", one.process},
+                       {"proof", one.proof},
+                       {"has_password", one.has_password}});
+  return Json{{"rules", server->rules().encode()}, {"clients", clients}};
 }
 
 Json memory_json() {
@@ -128,6 +141,7 @@ Result<Json> checked_client_list(Graph& graph) {
 Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "clients") return Json{{"clients", clients_json(graph)}};
   if (what == "client-list") return Json{{"processes", processes_json(graph)}};
+  if (what == "admission") return admission_json(graph);
   if (what == "removal") return removal_json(graph);
   if (what == "mem") return Json{{"mem", memory_json()}};
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};

@@ -33,7 +33,8 @@
 namespace ashlar::ipc_requests {
 
 enum class Sender {
-  any_client,
+  any_client,      ///< The request changes nothing on the brick.
+  writing_client,  ///< Any client but one with a read-only grant.
   trusted_client,  ///< It has logged in with the volume's credentials.
   heal_daemon,     ///< A trusted client, or a call with its pid if the brick has no credentials.
   own_process,
@@ -70,8 +71,8 @@ inline constexpr auto table = [] {
       {fsck::examine_shard_ipc, "examine shard", own_process},
       // A worker belongs to another pool, so the receiver decides whether to admit it.
       {georep::ipc::probe, "probe receiver", any_client},
-      {georep::ipc::begin, "begin replication", any_client},
-      {georep::ipc::save, "save progress", any_client},
+      {georep::ipc::begin, "begin replication", writing_client},
+      {georep::ipc::save, "save progress", writing_client},
       {georep::ipc::promote, "promote secondary", own_process},
       {georep::ipc::salvage, "salvage secondary", own_process},
       {georep::ipc::status, "worker status", own_process},
@@ -85,7 +86,7 @@ inline constexpr auto table = [] {
       {lag::return_ipc, "return to brick", own_process},
       {late_clients::query_ipc, "query late clients", trusted_client},
       {lost_writes::query_ipc, "query lost writes", any_client},
-      {lost_writes::make_final_ipc, "make loss final", any_client},
+      {lost_writes::make_final_ipc, "make loss final", writing_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},
       {mapped_writes::hold_ipc, "hold lock delegation", own_process},
       {mapped_writes::release_ipc, "release lock delegation", own_process},
@@ -98,7 +99,7 @@ inline constexpr auto table = [] {
       {s3::status_ipc, "gateway status", own_process},
       {salvage::control_ipc, "control salvage", own_process},
       {seal::set_ipc, "seal brick", trusted_client},
-      {strays::set_aside_ipc, "set stray aside", any_client},  // every client heals names
+      {strays::set_aside_ipc, "set stray aside", writing_client},  // every client heals names
       {thin_arbiter_report::ipc, "report thin arbiter", any_client},
       {unsynced::query_ipc, "query unsynced changes", own_process},
       {unwritten::query_ipc, "query unwritten changes", own_process},

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/rand.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -20,6 +19,7 @@
 #include "core/check.h"
 #include "core/lane.h"
 #include "core/manual.h"
+#include "rpc/tls/authority.h"
 #include "rpc/tls/default_files.h"
 #include "rpc/tls/https_identity.h"
 #include "rpc/tls/openssl.h"
@@ -27,16 +27,12 @@
 namespace ashlar {
 namespace {
 
+constexpr const char* credential_protocol = "ashlar-credential";
+
 // OpenSSL keeps errors per thread, so call this before the fiber suspends.
 std::unexpected<Error> unusable(const std::string& what) {
   const std::string reason = tls::take_error();
   return fail(Errno::inval, "tls", reason.empty() ? what : fmt::format("{} ({})", what, reason));
-}
-
-std::string text_of(BIO* memory) {
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(memory, &data);
-  return {data, static_cast<std::size_t>(std::max(size, 0L))};
 }
 
 /// Any certificate passes: the caller looks at the key, and at what SSL_get_verify_result says.
@@ -97,49 +93,28 @@ bool prepare_for_https(X509* certificate, const std::vector<std::string>& hosts)
     names += fmt::format("{}{}:{}", names.empty() ? "" : ",", is_address ? "IP" : "DNS", host);
   }
   const auto extend = [&](int id, const char* value) {
-    const std::unique_ptr<X509_EXTENSION, tls::Freed<X509_EXTENSION, X509_EXTENSION_free>> made(
-        X509V3_EXT_conf_nid(nullptr, nullptr, id, value));
-    return made != nullptr && X509_add_ext(certificate, made.get(), -1) == 1;
+    return tls::add_extension(certificate, id, value);
   };
   // Apple's systems refuse a server certificate of more than 825 days, even if the user trusts it.
   constexpr int days_before = 7, days_after = 800;
   if (X509_time_adj_ex(X509_getm_notBefore(certificate), -days_before, 0, nullptr) == nullptr ||
       X509_time_adj_ex(X509_getm_notAfter(certificate), days_after, 0, nullptr) == nullptr)
     return false;
-  std::uint64_t serial = 0;
-  return RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1 &&
-         ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) == 1 &&
-         extend(NID_subject_alt_name, names.c_str()) && extend(NID_ext_key_usage, "serverAuth") &&
+  return tls::set_random_serial(certificate) && extend(NID_subject_alt_name, names.c_str()) &&
+         extend(NID_ext_key_usage, "serverAuth") &&
          extend(NID_basic_constraints, "critical,CA:FALSE");
 }
 
 /// `hosts` is empty unless the certificate is for an HTTPS server.
 Result<TlsIdentity> make_identity(const std::string& name, const std::vector<std::string>& hosts) {
   const tls::KeyPtr key(EVP_EC_gen("P-256"));
-  const tls::CertificatePtr certificate(X509_new());
-  if (key == nullptr || certificate == nullptr) return unusable("cannot make a key");
-  X509_set_version(certificate.get(), X509_VERSION_3);
-  ASN1_INTEGER_set(X509_get_serialNumber(certificate.get()), 1);
-  // Trust is in the key; a clock that is wrong, or a long life, must not end it.
-  ASN1_TIME_set_string(X509_getm_notBefore(certificate.get()), "19700101000000Z");
-  ASN1_TIME_set_string(X509_getm_notAfter(certificate.get()), "99991231235959Z");
-  X509_NAME* const subject = X509_get_subject_name(certificate.get());
-  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
-                             reinterpret_cast<const unsigned char*>(name.data()),
-                             static_cast<int>(name.size()), -1, 0);
-  X509_set_issuer_name(certificate.get(), subject);
-  X509_set_pubkey(certificate.get(), key.get());
+  const tls::CertificatePtr certificate = tls::new_certificate(name, key.get());
+  if (certificate == nullptr) return unusable("cannot make a key");
   if (!hosts.empty() && !prepare_for_https(certificate.get(), hosts))
     return unusable("cannot put the names of this host into a certificate");
   if (X509_sign(certificate.get(), key.get(), EVP_sha256()) == 0)
     return unusable("cannot sign a certificate");
-  const tls::BioPtr certificate_text(BIO_new(BIO_s_mem())), key_text(BIO_new(BIO_s_mem()));
-  if (PEM_write_bio_X509(certificate_text.get(), certificate.get()) != 1 ||
-      PEM_write_bio_PrivateKey(key_text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) !=
-          1)
-    return unusable("cannot write a certificate");
-  return TlsIdentity{.certificate = text_of(certificate_text.get()),
-                     .key = text_of(key_text.get())};
+  return TlsIdentity{.certificate = tls::pem_of(certificate.get()), .key = tls::pem_of(key.get())};
 }
 
 }  // namespace
@@ -190,7 +165,8 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  TRY_VOID(made->use_files());
+  made->is_credential_ = rules.is_credential;
+  TRY_VOID(rules.is_credential ? use_credential(context, files.certificate) : made->use_files());
   TRY_VOID(rules.serves_https ? made->use_https_rules() : made->use_rules(rules));
   made->own_key_ = tls::digest_of_key(SSL_CTX_get0_certificate(context));
   return made;
@@ -220,7 +196,8 @@ Result<Void> TlsContext::use_rules(const TlsRules& rules) {
   constexpr int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(context_, mode, rules.needs_authority ? record_refused_name : accept_any);
   needs_authority_ = rules.needs_authority;
-  if (!needs_authority_) return Void{};
+  // By default OpenSSL checks a certificate's purpose, so a client's credential cannot serve.
+  if (!needs_authority_ || is_credential_) return Void{};
   SSL_CTX_set_verify_depth(context_, rules.depth_max);
   // One certificate serves a host as a client and as a server.
   SSL_CTX_set_purpose(context_, X509_PURPOSE_ANY);
@@ -265,6 +242,18 @@ Result<Void> TlsContext::check_time() const {
 
 // --- Credentials --------------------------------------------------------------------------------
 
+std::shared_ptr<TlsCredentials> TlsCredentials::of_file(const std::string& path) {
+  return std::make_shared<TlsCredentials>(
+      TlsFiles{path, path, path},
+      TlsRules{.needs_authority = true, .protocol = credential_protocol, .is_credential = true});
+}
+
+bool asks_for_credential(std::string_view first_bytes, bool has_other_certificate) {
+  constexpr char tls_handshake = 0x16;
+  return first_bytes.starts_with(tls_handshake) &&
+         (!has_other_certificate || first_bytes.contains(credential_protocol));
+}
+
 Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
   Result<std::shared_ptr<const TlsContext>> loaded = context_;
   std::string state;
@@ -280,7 +269,8 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
     if (is_news) log_.warning("the last certificate stays in use: {}", loaded.error().detail);
   } else {
     seen_.clear();  // so that the next attempt reports the reason again
-    if (rules_.serves_https) return fail(Errno::acces, "tls", loaded.error().detail);
+    if (rules_.serves_https || rules_.is_credential)
+      return fail(Errno::acces, "tls", loaded.error().detail);
     return fail(
         Errno::acces, "tls",
         loaded.error().detail +

@@ -35,6 +35,8 @@ struct TlsRules {
   /// The rules of an HTTPS server: it asks for no client certificate, reads no authorities, and
   /// also accepts TLS 1.2. The other rules do not apply.
   bool serves_https = false;
+  /// The file of the certificate is a credential (authority.h), and no other file is read.
+  bool is_credential = false;
 };
 
 /// A new key (P-256) and a certificate for it that it signs itself. Both as PEM text. Blocks.
@@ -59,6 +61,7 @@ class TlsContext {
   const TlsFiles& files() const { return files_; }
   bool needs_authority() const { return needs_authority_; }
   bool serves_https() const { return serves_https_; }
+  bool is_credential() const { return is_credential_; }
   /// errors  acces: this side's certificate has expired, or is not valid yet
   Result<Void> check_time() const;
 
@@ -74,6 +77,7 @@ class TlsContext {
   std::string own_key_;
   bool needs_authority_ = false;
   bool serves_https_ = false;
+  bool is_credential_ = false;
 };
 
 /// The certificate that this host shows as a client and as a brick, from files that may be renewed
@@ -85,9 +89,19 @@ class TlsCredentials {
   TlsCredentials(TlsFiles files, TlsRules rules)
       : files_(std::move(files)), rules_(std::move(rules)) {}
 
+  /// For the credential in this file.
+  static std::shared_ptr<TlsCredentials> of_file(const std::string& path);
+  bool is_credential() const { return rules_.is_credential; }
+
   /// For a new connection. While a renewal is half done, the last good files count. Suspends.
   /// errors  acces: a file is missing, broken or expired; says which, and the remedy
   Result<std::shared_ptr<const TlsContext>> current();
+
+  /// What a server with a credential uses for clients without one. If it is null, their
+  /// connections stay plain.
+  std::shared_ptr<TlsCredentials> for_others;
+  /// A client's connections within its own host stay plain, so that they can become local links.
+  bool spares_own_host = false;
 
  private:
   const TlsFiles files_;
@@ -96,5 +110,9 @@ class TlsCredentials {
   std::shared_ptr<const TlsContext> context_;
   std::string seen_;  ///< State of the files at the last attempt to load them.
 };
+
+/// Whether a server that has a credential presents it to the client that has sent these bytes.
+/// Ashlar's clients ask for it by an ALPN name, but those of GlusterFS cannot.
+bool asks_for_credential(std::string_view first_bytes, bool has_other_certificate);
 
 }  // namespace ashlar

@@ -102,6 +102,22 @@ Error trouble(const ssl_st* session, const std::string& peer, const std::string&
   return found;
 }
 
+Error credential_trouble(const ssl_st* session, const std::string& peer, const TlsFiles& own) {
+  const std::string reason = take_error();
+  const long verdict = SSL_get_verify_result(session);
+  if (verdict == X509_V_OK)
+    return {Errno::proto, "tls", fmt::format("no TLS with {}: {}", peer, reason)};
+  if (verdict == X509_V_ERR_CERT_HAS_EXPIRED)
+    return {Errno::acces, "tls",
+            fmt::format("the certificate of node {} has expired; check both clocks, and that "
+                        "glusterd runs there",
+                        peer)};
+  return {Errno::acces, "tls",
+          fmt::format("the credential {} is from another pool than that of {} ({}); a client needs "
+                      "one from 'gluster volume authorize' in the pool that it uses",
+                      own.certificate, peer, X509_verify_cert_error_string(verdict))};
+}
+
 Error broken_off(const std::string& peer) {
   return {Errno::proto, "tls",
           fmt::format(

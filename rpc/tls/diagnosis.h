@@ -17,6 +17,9 @@ namespace ashlar::tls {
 Error trouble(const ssl_st* session, const std::string& peer, const std::string& refused,
               const TlsFiles& own);
 
+/// As trouble(), for a connection with a pool's credential.
+Error credential_trouble(const ssl_st* session, const std::string& peer, const TlsFiles& own);
+
 /// The peer closed the connection in the middle of the handshake.
 Error broken_off(const std::string& peer);
 

@@ -3,11 +3,28 @@
 
 #include <fmt/format.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
 
+#include "core/check.h"
+
 namespace ashlar::tls {
+namespace {
+
+template <class Write>
+std::string written_by(Write write) {
+  const BioPtr memory(BIO_new(BIO_s_mem()));
+  check(memory != nullptr && write(memory.get()) == 1, "there is memory for a PEM text");
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(memory.get(), &data);
+  return {data, static_cast<std::size_t>(size)};
+}
+
+}  // namespace
 
 std::string hex(std::span<const unsigned char> bytes) {
   std::string text;
@@ -36,6 +53,45 @@ std::string common_name(X509* certificate) {
   const std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
   OPENSSL_free(text);
   return name.find('\0') == std::string::npos ? name : "";
+}
+
+CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key) {
+  CertificatePtr certificate(X509_new());
+  if (key == nullptr || certificate == nullptr) return nullptr;
+  X509_set_version(certificate.get(), X509_VERSION_3);
+  ASN1_INTEGER_set(X509_get_serialNumber(certificate.get()), 1);
+  // Trust is in the key; a clock that is wrong, or a long life, must not end it.
+  ASN1_TIME_set_string(X509_getm_notBefore(certificate.get()), "19700101000000Z");
+  ASN1_TIME_set_string(X509_getm_notAfter(certificate.get()), "99991231235959Z");
+  X509_NAME* const subject = X509_get_subject_name(certificate.get());
+  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+                             reinterpret_cast<const unsigned char*>(name.data()),
+                             static_cast<int>(name.size()), -1, 0);
+  X509_set_issuer_name(certificate.get(), subject);
+  X509_set_pubkey(certificate.get(), key);
+  return certificate;
+}
+
+bool add_extension(X509* certificate, int id, const char* value) {
+  const std::unique_ptr<X509_EXTENSION, Freed<X509_EXTENSION, X509_EXTENSION_free>> made(
+      X509V3_EXT_conf_nid(nullptr, nullptr, id, value));
+  return made != nullptr && X509_add_ext(certificate, made.get(), -1) == 1;
+}
+
+bool set_random_serial(X509* certificate) {
+  std::uint64_t serial = 0;
+  return RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1 &&
+         ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) == 1;
+}
+
+std::string pem_of(X509* certificate) {
+  return written_by([&](BIO* out) { return PEM_write_bio_X509(out, certificate); });
+}
+
+std::string pem_of(EVP_PKEY* key) {
+  return written_by([&](BIO* out) {
+    return PEM_write_bio_PrivateKey(out, key, nullptr, nullptr, 0, nullptr, nullptr);
+  });
 }
 
 std::string take_error() {

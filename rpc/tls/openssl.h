@@ -26,6 +26,14 @@ std::string digest_of_key(X509* certificate);
 /// The subject's common name; empty when it has none, or one with a zero byte, which could pass for
 /// another.
 std::string common_name(X509* certificate);
+/// Returns an unsigned certificate for the key, which is its own issuer and is valid at all times.
+/// It is null after a failure, or if the key is null.
+CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key);
+/// Both return false after a failure. `value` has the syntax of OpenSSL's configuration files.
+bool add_extension(X509* certificate, int id, const char* value);
+bool set_random_serial(X509* certificate);
+std::string pem_of(X509* certificate);
+std::string pem_of(EVP_PKEY* key);
 /// Returns and clears this thread's OpenSSL error; empty if there is none.
 std::string take_error();
 

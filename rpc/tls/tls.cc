@@ -71,6 +71,11 @@ BIO* make_bio(TlsBuffers& buffers) {
 
 }  // namespace
 
+std::string credential_key_of(const Transport& transport) {
+  const auto* secure = dynamic_cast<const TlsTransport*>(&transport);
+  return secure != nullptr && secure->uses_credential() ? secure->peer_key() : "";
+}
+
 std::string make_secret() {
   std::array<unsigned char, 32> bytes{};
   check(RAND_bytes(bytes.data(), bytes.size()) == 1, "the system gives random bytes");
@@ -157,13 +162,18 @@ Result<Void> TlsTransport::agree(Side side) {
 }
 
 Error TlsTransport::trouble() const {
+  if (uses_credential()) return tls::credential_trouble(session_, peer_.text, context_->files());
   if (context_->needs_authority())
     return tls::trouble(session_, peer_.text, refused_, context_->files());
   return {Errno::proto, "tls", fmt::format("no TLS with {}: {}", peer_.text, tls::take_error())};
 }
 
 Error TlsTransport::broken_off() const {
-  if (context_->needs_authority()) return tls::broken_off(peer_.text);
+  if (uses_credential() && SSL_is_server(session_) == 0)
+    return {Errno::connreset, "tls",
+            fmt::format("{} ended the connection; check that its pool has issued the credential {}",
+                        peer_.text, context_->files().certificate)};
+  if (context_->needs_authority() && !uses_credential()) return tls::broken_off(peer_.text);
   return {Errno::connreset, "tls", peer_.text + " ended the connection"};
 }
 

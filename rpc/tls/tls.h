@@ -50,6 +50,7 @@ class TlsTransport final : public Transport, private TransferIo {
   const std::string& peer_key() const { return peer_key_; }
   /// One of the authorities has signed the peer's certificate.
   bool is_certified() const { return is_certified_; }
+  bool uses_credential() const { return context_->is_credential(); }
   /// A secret that only the two ends of this connection know (a TLS exporter).
   std::string channel_secret() const;
 
@@ -95,6 +96,9 @@ class TlsTransport final : public Transport, private TransferIo {
   std::string peer_key_;
   bool is_certified_ = false;
 };
+
+/// Returns the peer's key if it has shown a credential of the pool, and otherwise nothing.
+std::string credential_key_of(const Transport& transport);
 
 /// Returns 32 cryptographically random bytes as hexadecimal digits.
 std::string make_secret();

@@ -77,6 +77,17 @@ Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
   }
 }
 
+Result<std::string> SocketStream::peek() {
+  std::string bytes(4096, '\0');
+  for (;;) {
+    line_->watch.has_news();
+    const ssize_t got = ::recv(first_fd_, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);
+    if (got >= 0) return bytes.substr(0, static_cast<std::size_t>(got));
+    if (errno_now() != EAGAIN) return std::string();
+    if (line_->watch.wait_readable() == Wake::canceled) return fail(Errno::canceled, "transport");
+  }
+}
+
 Result<std::size_t> SocketStream::try_send(std::span<const iovec> pieces) {
   return rings_ ? rings_->try_send(pieces) : send_to_socket(line_->socket.fd(), pieces);
 }

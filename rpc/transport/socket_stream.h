@@ -25,6 +25,10 @@ class SocketStream final : public Transport, private TransferIo {
   /// A local link has none, because it passes large payloads in shared memory.
   TransferIo* transfer_io() override { return has_local_link() ? nullptr : this; }
 
+  /// Waits for the first bytes of the stream, and returns them without consuming them. They are
+  /// empty if the stream has ended or failed, which receive() then reports. Suspends.
+  Result<std::string> peek();
+
   bool is_same_host() const override;
   Result<msg::LocalLink> offer_local_link() override;
   Result<Void> fetch_local_link(const msg::LocalLink& link) override;

@@ -5,18 +5,26 @@
 
 #include "core/real_lane.h"
 #include "rpc/rdma/module.h"
+#include "rpc/rdma/stream.h"
 #include "rpc/shm/memory.h"
 #include "rpc/tls/tls.h"
 #include "rpc/transport/sim.h"
+#include "rpc/transport/socket_stream.h"
 
 namespace ashlar {
 namespace {
 
+std::shared_ptr<TlsCredentials> without_credential(const std::shared_ptr<TlsCredentials>& tls) {
+  return tls && tls->is_credential() ? tls->for_others : tls;
+}
+
 /// Returns the RDMA module, if RDMA can be used on this lane and with these options.
-Result<const rdma::Module*> rdma_for(const Lane& lane, const TransportOptions& options) {
+Result<const rdma::Module*> rdma_for(const Lane& lane, const std::shared_ptr<TlsCredentials>& tls) {
   if (dynamic_cast<const RealLane*>(&lane) == nullptr)
     return fail(Errno::opnotsupp, "rdma", "RDMA needs a RealLane");
-  if (options.tls)
+  if (tls && tls->is_credential())
+    return fail(Errno::opnotsupp, "rdma", "credentials do not work over RDMA: use transport tcp");
+  if (tls)
     return fail(
         Errno::opnotsupp, "rdma",
         "TLS does not go over RDMA: switch client.ssl and server.ssl off, or use transport tcp");
@@ -26,7 +34,7 @@ Result<const rdma::Module*> rdma_for(const Lane& lane, const TransportOptions& o
 Result<std::unique_ptr<Transport>> connect_plain(Lane& lane, const Endpoint& endpoint,
                                                  const TransportOptions& options) {
   if (endpoint.kind == Endpoint::Kind::rdma) {
-    TRY(const rdma::Module* module, rdma_for(lane, options));
+    TRY(const rdma::Module* module, rdma_for(lane, options.tls));
     return module->connect(static_cast<RealLane&>(lane), endpoint, options);
   }
   if (endpoint.kind != Endpoint::Kind::sim) return connect_socket(lane, endpoint, options);
@@ -97,6 +105,7 @@ Result<std::unique_ptr<Transport>> connect_transport(Lane& lane, const Endpoint&
                                                      const TransportOptions& options) {
   Result<std::unique_ptr<Transport>> connected = connect_plain(lane, endpoint, options);
   if (!connected || !options.tls || endpoint.kind == Endpoint::Kind::unix_socket) return connected;
+  if (options.tls->spares_own_host && (*connected)->is_same_host()) return connected;
   return secure(TlsTransport::Side::client, *std::move(connected), options.tls);
 }
 
@@ -104,13 +113,22 @@ Result<std::unique_ptr<Transport>> greet_accepted(std::unique_ptr<Transport> acc
                                                   const TransportOptions& options) {
   // A peer on a unix socket has no address, and the socket's file mode has admitted it.
   if (!options.tls || accepted->peer().host.empty()) return accepted;
-  return secure(TlsTransport::Side::server, std::move(accepted), options.tls);
+  std::shared_ptr<TlsCredentials> tls = options.tls;
+  if (auto* socket = dynamic_cast<SocketStream*>(accepted.get()); socket && tls->is_credential()) {
+    TRY(const std::string first_bytes, socket->peek());
+    if (!asks_for_credential(first_bytes, tls->for_others != nullptr))
+      tls = without_credential(tls);
+  } else if (dynamic_cast<rdma::Stream*>(accepted.get()) != nullptr) {
+    tls = without_credential(tls);
+  }
+  if (!tls) return accepted;
+  return secure(TlsTransport::Side::server, std::move(accepted), tls);
 }
 
 Result<std::unique_ptr<Listener>> listen_transport(Lane& lane, const Endpoint& endpoint,
                                                    const TransportOptions& options) {
   if (endpoint.kind == Endpoint::Kind::rdma) {
-    TRY(const rdma::Module* module, rdma_for(lane, options));
+    TRY(const rdma::Module* module, rdma_for(lane, without_credential(options.tls)));
     return module->listen(static_cast<RealLane&>(lane), endpoint, options);
   }
   if (endpoint.kind != Endpoint::Kind::sim) return listen_socket(lane, endpoint, options);

@@ -4,9 +4,11 @@ import os
 import signal
 
 from lib.case import timeout
+from lib.credentials import authorize, install
 from lib.manual import SERVERS, USER, Site, steps
 from lib.pool import kill_host
 from lib.shell import is_alive, wait_for
+from lib.volume import Volume
 
 QUICK_START = "docs/guide/quick-start.md"
 DISK = "docs/guide/replacing-a-disk.md"
@@ -29,6 +31,11 @@ def quick_start(box):
     site = Site(box)
     site.follow(QUICK_START)
     return site
+
+
+def mount_further_volume(site, name):
+    install(site.nodes["client1"], authorize(Volume(site.nodes["server1"], name, f"/srv/disk1/{name}"), "client1"), name)
+    do(site, "client1", f"mkdir /mnt/{name} && mount -t glusterfs server1:/{name} /mnt/{name}")
 
 
 def kill_brick(site, host, volume):
@@ -198,7 +205,7 @@ def test_snapshots(box):
     do(site, "server1", "gluster snapshot create wednesday data")
     site.follow(SNAPSHOTS, "Deleting snapshots")
     assert do(site, "server1", "gluster snapshot list") == "No snapshots present\n"
-    do(site, "client1", "mkdir /mnt/test && mount -t glusterfs server1:/test /mnt/test")
+    mount_further_volume(site, "test")
     assert do(site, "client1", "cat /mnt/test/hello.txt") == "hello\n"
 
     site.follow(SNAPSHOTS, "Settings")
@@ -245,7 +252,7 @@ def test_heal_and_split_brain(box):
 
     do(site, "server1", "gluster volume create pair replica 2 server{1,2}:/srv/disk1/pair")
     do(site, "server1", "gluster volume start pair")
-    do(site, "client1", "mkdir /mnt/pair && mount -t glusterfs server1:/pair /mnt/pair")
+    mount_further_volume(site, "pair")
     do(site, "client1", "echo outline > /mnt/pair/report.txt")
     split_pair(site, "echo first draft > report.txt", "echo final text > report.txt")
     assert "Input/output error" in site.shell("client1", "cat /mnt/pair/report.txt")[1]

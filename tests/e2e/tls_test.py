@@ -29,7 +29,7 @@ def overheard(box):
     heard = []
     wire = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
     wire.bind(("veth1", 0))
-    wire.settimeout(0.3)
+    wire.settimeout(0.02)  # less than the pauses between the heartbeats of a pool
 
     def listen():
         while True:

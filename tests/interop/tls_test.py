@@ -2,6 +2,7 @@
 
 from lib import trees
 from lib.certificates import Authority
+from lib.credentials import authorize
 from lib.volume import Volume
 
 ON = (("client.ssl", "on"), ("server.ssl", "on"), ("auth.ssl-allow", "node1,node2"))
@@ -38,3 +39,18 @@ def test_our_client_on_their_brick_and_their_glusterd(box):
 
 def test_their_client_on_our_brick_and_our_glusterd(box):
     check(box, box.ours, box.theirs, True)
+
+
+def test_their_client_uses_a_credential_as_its_three_files(box):
+    volume, client = Volume.create(box.node(box.ours)), box.node(box.theirs, glusterd=False)
+    volume.node.gluster("pool", "secure")
+    folder = Authority(box).equip(client)
+    (client.state / "secure-access").touch()
+    for rights in ((), ("read-only",)):
+        credential = authorize(volume, "web", *rights).read_text()
+        for ending in ("pem", "key", "ca"):
+            (folder / f"glusterfs.{ending}").write_text(credential)
+        mount = client.mount(volume.node, volume.name)
+        written = client.run(["sh", "-c", f"echo line >> {mount / 'file'}"], check=False)
+        assert (written.returncode != 0) == bool(rights) and (mount / "file").read_text() == "line\n"
+        mount.unmount()

@@ -113,6 +113,8 @@ def test_the_chart_names_what_is_missing_and_keeps_tokens_from_the_nodes(box):
     rendered = template("--set", f"{servers},image.architectures={{arm64}}").stdout
     assert rendered.count('values: ["arm64"]') == 3 and rendered.count("livenessProbe:") == 2
     assert rendered.count('tolerations: [{"operator":"Exists"}]') == 2
+    secured = template("--set", f"{servers},credentials.secretName=keys").stdout
+    assert secured.count("mountPath: /etc/glusterfs/credentials") == secured.count('secretName: "keys"') == 2
     assert "StorageClass" not in template("--set", servers).stdout
     whole = template("--set", f"{servers},pools.main.volumes.v.directory=/k8s,pools.main.volumes.v.token=secret").stdout
     secrets = [run(["base64", "-d"], stdin=text).stdout for text in re.findall(r"pools\.json: (\S+)", whole)]

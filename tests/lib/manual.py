@@ -75,7 +75,8 @@ def _matches(printed, output):
 class Site:
     """The hosts of the manual, each with its own /etc, /srv, /mnt and /root and an empty disk.
 
-    Commands run as printed, with three exceptions: /dev/sdX is the host's newest loop device, a
+    Commands run as printed, with four exceptions: /dev/sdX is the host's newest loop device,
+    `scp` from a server is a local copy, a
     token is the one that `gluster peer accept` printed last, and `firewall-cmd` is left out,
     because the hosts have no firewall. Questions are answered with y.
     """
@@ -119,6 +120,7 @@ class Site:
         """Runs a command line on a host, and returns its exit status and all of its output."""
         if "/dev/sdX" in command:
             command = command.replace("/dev/sdX", shlex.quote(self._disks[name]))
+        command = re.sub(r"scp -p (server\d):", lambda host: f"cp -p {self.nodes[host[1]].file('/root')}/", command)
         script = f"exec 2>&1; cd {'/' if uid else '/root'}; " + _TOKEN.sub(self._token, command)
         as_user = ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups"] if uid else []
         result = self.nodes[name].run([*as_user, "bash", "-c", script], check=False, stdin="y\n")

@@ -57,7 +57,8 @@ Result<Void> Volume::bring_up() {
   Result<std::string> text = source_.first();
   if (!text) {
     const bool is_answer = text.error() == Errno::noent || !arguments_.volfile.empty() ||
-                           text.error() == Errno::opnotsupp;
+                           text.error() == Errno::opnotsupp ||
+                           (text.error() == Errno::acces && text.error().origin == "tls");
     if (!is_answer) text.error().code = Errno::notconn;
     return std::unexpected(text.error());
   }

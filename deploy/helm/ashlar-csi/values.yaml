@@ -40,6 +40,10 @@ snapshots:
   className: ashlar
   deletionPolicy: Delete
 
+credentials:
+  # For secured pools: a Secret in the release's namespace with the key VOLNAME.pem for each volume.
+  secretName: ""
+
 tls:
   # A Secret in the release's namespace with the keys glusterfs.pem, glusterfs.key and glusterfs.ca.
   secretName: ""

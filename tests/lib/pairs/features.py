@@ -14,6 +14,7 @@ from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle
                  volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
+from lib.credentials import authorize, install, refusal
 from lib.disks import FORMS
 from lib.pairs import workload
 from lib.pairs.site import TREE, is_redundant
@@ -120,6 +121,15 @@ class Quota(Feature):
         except AssertionError as error:
             raise AssertionError(f"{error}: {seen} instead of {[allocated, len(files), directories]}") from None
         quota.fill(site.writer / "limited/file", 64 * workload.MIB)
+
+
+class SecuredPool(Feature):
+    def switch_on(self, site):
+        site.node.gluster("pool", "secure")
+        install(site.client, authorize(site.volume, "client"), site.volume.name)
+
+    def prove(self, site):
+        assert "credential is missing" in refusal(site.mount, site.box.node(glusterd=False))
 
 
 class Bitrot(Feature):
@@ -493,4 +503,5 @@ FEATURES = {
     "check": VolumeCheck,
     "classes": StorageClasses,
     "console": WebConsole,
+    "secured": SecuredPool,
 }

@@ -180,7 +180,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "peer probe <HOSTNAME> token <TOKEN>",
                                          "peer rename <HOSTNAME> <NEW-HOSTNAME>",
                                          "peer replace <HOSTNAME> [token <TOKEN>]",
-                                         "peer recover {<LOST-HOSTNAME> ... | forget}"};
+                                         "pool secure [force | status | off]",
+"peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
       "volume add-brick <VOLNAME> class <CLASS> [replica <COUNT> [arbiter 1] | "
       "disperse <COUNT> [redundancy <COUNT>]] <NEW-BRICK> ... [force]",
@@ -189,6 +190,9 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[older-than <TIME>] [larger-than <SIZE>] | rule remove <RULE> | start [dry-run] | stop | "
       "status}",
       "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
+      "volume authorize <VOLNAME> <NAME> [read-only] [expires {<DURATION> | <TIME>}]",
+      "volume grants <VOLNAME>",
+      "volume revoke <VOLNAME> <NAME> [key <KEY>]",
       "volume check <VOLNAME> [repair|purge] [min-age <AGE>]",
       "volume create <NEW-VOLNAME> stripe <COUNT> [replica <COUNT>] "
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",

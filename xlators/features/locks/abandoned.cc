@@ -76,7 +76,8 @@ void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr
   const InodePtr inode(&locks.inode);
   for (const RangeDomain& domain : locks.range_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_gone(lock.holder)) continue;
+      const bool only_inspects = !lock.extent.is_write && lock.holder.pid == pids::heal_info;
+      if (!is_gone(lock.holder) || only_inspects) continue;
       if (is_of_replicate(domain.name))
         xattrops.push_back(lock.extent.range.start == metadata_start ? afr_dirty_op(inode, 1)
                                                                      : index_refresh_op(inode));

@@ -192,6 +192,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::unexpected<Error> too_many_attempts(std::string_view fop, const Inode* inode) const;
   TransportOptions transport_options() const;
   ConnectionOptions connection_options() const;
+  std::shared_ptr<TlsCredentials> choose_certificates();
+  Error refused(Errno refusal);
   Result<Endpoint> find_brick();
   Result<Endpoint> ask_any_glusterd();
   Result<Endpoint> ask_glusterd(const Endpoint& glusterd);
@@ -208,6 +210,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Options options_;
   OptionMap raw_options_;
   TlsOptions tls_;
+  std::shared_ptr<TlsCredentials> credential_;  ///< For glusterd; null without a credential.
   CallbackProgram callbacks_{*this};
   std::unique_ptr<RpcClient> rpc_;
   /// The connection on which fd numbers are valid: set from SETVOLUME until the connection is lost.

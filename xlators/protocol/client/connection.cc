@@ -82,7 +82,7 @@ Result<Void> ProtocolClient::init() {
       });
   rpc_->add(callbacks_);
   TransportOptions to_brick = transport_options();
-  to_brick.tls = credentials_of(tls_);
+  to_brick.tls = choose_certificates();
   rpc_->start(connection_options(), to_brick);
   return Void{};
 }
@@ -97,8 +97,9 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   TRY(Options changed, load_options<Options>(options, name()));
   TRY_VOID(check_transport_type(changed.transport_type));
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
+  if (changed.credential.empty()) changed.credential = options_.credential;
   const bool has_tls_changed = tls.is_enabled != tls_.is_enabled;
-  if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
+  const bool has_other_files = tls != tls_ || changed.credential != options_.credential;
   tls_ = tls;
   const bool elsewhere = changed.remote_host != options_.remote_host ||
                          changed.remote_subvolume != options_.remote_subvolume ||
@@ -107,6 +108,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   if (options_.is_switching) volfile_due_ = lane().now() + generation::grace;
   options_ = std::move(changed);
   raw_options_ = options;
+  if (has_other_files) rpc_->transport_options().tls = choose_certificates();
   rpc_->connection_options() = connection_options();
   rpc_->transport_options().outage_s = transport_options().outage_s;
   if (const ConnectionPtr& connection = rpc_->connection()) {
@@ -125,6 +127,27 @@ std::vector<ProtocolClient*> ProtocolClient::all_bricks() const {
     // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
     if (xlator->type() == type()) bricks.push_back(static_cast<ProtocolClient*>(xlator.get()));
   return bricks;
+}
+
+/// Sets credential_, and returns the certificates for the connections to the brick.
+std::shared_ptr<TlsCredentials> ProtocolClient::choose_certificates() {
+  if (options_.credential.empty()) return credentials_of(tls_);
+  credential_ = TlsCredentials::of_file(options_.credential);
+  if (options_.password.empty() || tls_.is_enabled) return credential_;
+  std::shared_ptr<TlsCredentials> of_node = TlsCredentials::of_file(options_.credential);
+  of_node->spares_own_host = true;
+  return of_node;
+}
+
+/// A process of a node may not have followed its volfile when the pool was secured. It then uses
+/// the node's credential from the next attempt on. Suspends.
+Error ProtocolClient::refused(Errno refusal) {
+  if (refusal != admission::missing || credential_ || options_.password.empty() ||
+      !offload_brief(admission::has_node_credential))
+    return admission::explain(refusal, options_.credential);
+  options_.credential = admission::node_credential;
+  rpc_->transport_options().tls = choose_certificates();
+  return {Errno::again, name(), "the pool has been secured"};
 }
 
 TransportOptions ProtocolClient::transport_options() const {
@@ -228,6 +251,9 @@ Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
     TRY(const auto reply, connection.ask<msg::PortByBrickReply>(
                               msg::programs::portmap, msg::port_by_brick,
                               msg::PortByBrickRequest{name_there}, lane().now() + handshake_time));
+    if (const auto code = static_cast<Errno>(reply.op_errno);
+        reply.op_ret < 0 && admission::is_refusal(code))
+      return std::unexpected(refused(code));
     if (reply.op_ret < 0 || reply.port <= 0 || reply.port > 65535)
       return raise(Errno::notconn,
                    fmt::format("glusterd at {} knows no port of {}: the brick process is probably "
@@ -238,7 +264,7 @@ Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
     return Void{};
   };
   TransportOptions options = transport_options();
-  options.tls = management_credentials();
+  options.tls = credential_ ? credential_ : management_credentials();
   if (!options_.other_hosts.empty()) options.connect_timeout = std::chrono::seconds(5);
   TRY_VOID(with_connection(lane(), glusterd, options, {}, name() + "-portmap", ask));
   return brick;
@@ -332,6 +358,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
     lag_.handshake_refused(dict);
     if (dict.contains(handshake_keys::place)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
+    if (admission::is_refusal(code)) return std::unexpected(refused(code));
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }
   const std::string volume_id(dict.get_text("volume-id").value_or(""));

@@ -6,6 +6,7 @@
 
 #include "core/options.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/credentials/admission.h"
 
 namespace ashlar::client {
 
@@ -32,6 +33,7 @@ struct Options {
   bool bind_insecure = true;
   std::string username;
   std::string password;
+  std::string credential;
   std::string subdir_mount;
   std::int64_t reconnect_wait = -1;
   bool uses_local_reads = true;
@@ -78,6 +80,8 @@ struct Options {
       key("client-bind-insecure", &Options::bind_insecure, "Use local ports from 1024 on"),
       key("username", &Options::username, "Name to log in with"),
       key("password", &Options::password, "Password to log in with"),
+      key(admission::credential_option, &Options::credential,
+          "File of the credential to connect with"),
       key("subdir-mount", &Options::subdir_mount, "Directory of the volume to see as its root"),
       key("ashlar.reconnect-wait", &Options::reconnect_wait,
           "Seconds for which requests wait for a lost brick before they fail with ENOTCONN; -1: "

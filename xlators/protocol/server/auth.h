@@ -9,6 +9,10 @@
 
 #include "core/options.h"
 
+namespace ashlar {
+class Connection;
+}
+
 namespace ashlar::server {
 
 /// A client that asks for access, as its SETVOLUME request and its connection describe it.
@@ -19,7 +23,12 @@ struct Applicant {
   std::string username;
   std::string password;
   std::optional<std::string> certified_name = {};  ///< The common name of its TLS certificate.
+  std::string key = {};  ///< Of its credential; empty if it has shown none.
+  bool is_on_own_host = false;
 };
+
+/// Returns what the connection itself shows about its peer.
+Applicant applicant_on(Connection& connection);
 
 /// The path with one slash before each name and no other, so that a directory has one spelling.
 std::string normal_path(std::string_view path);

@@ -20,6 +20,7 @@
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/library_requests.h"
 #include "xlators/protocol/server/older_clients.h"
+#include "xlators/protocol/server/read_only_grant.h"
 #include "xlators/protocol/server/rmdir_steps.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/subdirectory.h"
@@ -170,7 +171,8 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
   using enum ipc_requests::Sender;
   if (sender == heal_daemon && !session.can_be_trusted)
     return call.uid == 0 && call.pid == pids::self_heal;
-  return sender == any_client || (sender != own_process && session.is_trusted);
+  return sender == any_client || sender == writing_client ||
+         (sender != own_process && session.is_trusted);
 }
 
 template <class F>
@@ -200,7 +202,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (op.op == lag::check_ipc) return server.serve_check(call, op);
   }
   if constexpr (std::same_as<F, Fgetxattr>)
-    if (op.name_ == LocalFile::key.text && op.fd && server.throttle().is_limited(*op.fd->inode()))
+    if (op.name_ == LocalFile::key.text && op.fd &&
+        (session.has_grant || server.throttle().is_limited(*op.fd->inode())))
       return fail(Errno::opnotsupp, "server");
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
@@ -343,9 +346,11 @@ template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
   SessionResolver resolver(session, server.inodes(), maps_root<F>);
-  Error fd_error(Errno::ok);
-  Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), fd_error);
+  Error refusal(Errno::ok);
+  Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), refusal);
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  if (session.is_read_only && refusal == Errno::ok)
+    refusal = Error(confine_to_reading(call.caller(), *op), "server");
   std::optional<StallWatch::Request> watched;
   if (may_wait_for_others(*op))
     call.do_not_count();
@@ -353,12 +358,12 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
     watched.emplace(server.stall_watch());
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
-  Result<typename F::Reply> outcome = std::unexpected(fd_error);
+  Result<typename F::Reply> outcome = std::unexpected(refusal);
   if constexpr (std::same_as<F, Write>) {
-    if (fd_error == Errno::ok) outcome = admit_write(server, session, call, *op);
+    if (refusal == Errno::ok) outcome = admit_write(server, session, call, *op);
   } else if constexpr (std::same_as<F, Fsync>) {
-    if (fd_error == Errno::ok) outcome = admit_sync(server, session, call, *op);
-  } else if (fd_error == Errno::ok) {
+    if (refusal == Errno::ok) outcome = admit_sync(server, session, call, *op);
+  } else if (refusal == Errno::ok) {
     outcome = admit(server, session, call, *op);
   }
   std::int64_t number = glfs4::no_fd;

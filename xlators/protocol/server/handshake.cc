@@ -59,6 +59,17 @@ void read_description(const Dict& dict, Session& session) {
   session.place = text(dict, handshake_keys::place.text);
 }
 
+void announce_extensions(Dict& answer) {
+  answer.set_int(caller_keys::accepts_groups, 1);
+  answer.set_int(handshake_keys::translator_pid, 1);
+  answer.set_int(trace::accepts_context, 1);
+  answer.set_int(stream_keys::accepts_follows, 1);
+  answer.set_int(clones::is_known, 1);
+  answer.set_int(relay::is_known, 1);
+  answer.set_int(replace_condition::key, 1);
+  answer.set_int(atomic_put::key, 1);
+}
+
 }  // namespace
 
 void HandshakeProgram::serve(IncomingCall& call) {
@@ -151,9 +162,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
-  if (!authorize(connection, *session, auth_name(*brick))) {
+  const bool is_allowed = authorize(connection, *session, auth_name(*brick));
+  if (const Result<Void> admitted = admit(connection, *session); !admitted || !is_allowed) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
-    return raise(Errno::acces, "Authentication failed");
+    return admitted ? raise(Errno::acces, "Authentication failed") : admitted;
   }
   if (Result<Void> placed = check_place(*session); !placed) {
     answer.set_int(handshake_keys::place, 1);
@@ -172,6 +184,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   TRY_VOID(find_subdir(*session));
   if (!connection.is_open() || connection.state<Session>())
     return raise(Errno::notconn, "the connection was lost or set up twice meanwhile");
+  TRY_VOID(admit(connection, *session));  // the rules may have changed meanwhile
   answer.set_text(DictKey("process-uuid"), fmt::format("{}-{}", name(), process_number(lane())));
   if (!volume_id_.empty()) answer.set_text(DictKey("volume-id"), volume_id_);
   answer.set_int(DictKey("child_up"), 1);
@@ -180,14 +193,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
             connection.peer().text, session->version, brick->name());
   post_client_event("CLIENT_CONNECT", connection, *session);
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
-  answer.set_int(caller_keys::accepts_groups, 1);
-  answer.set_int(handshake_keys::translator_pid, 1);
-  answer.set_int(trace::accepts_context, 1);
-  answer.set_int(stream_keys::accepts_follows, 1);
-  answer.set_int(clones::is_known, 1);
-  answer.set_int(relay::is_known, 1);
-  answer.set_int(replace_condition::key, 1);
-  answer.set_int(atomic_put::key, 1);
+  announce_extensions(answer);
   if (session->accepts_lag_notices) answer.set_int(lag::notices, 1);
   session->is_reopening = dict.get_int(handshake_keys::reopens) == 1;
   if (session->is_reopening) answer.set_int(handshake_keys::reopens, 1);
@@ -255,14 +261,15 @@ Result<Void> Server::fence_predecessors(const Session& successor) {
   return raise(Errno::again, "requests of the mount's previous client are still at work");
 }
 
-bool Server::authorize(const Connection& connection, Session& session,
-                       std::string_view brick) const {
-  const Applicant applicant{.host = connection.peer().host,
-                            .port = connection.peer().port,
-                            .subdir = session.subdir_path,
-                            .username = session.username,
-                            .password = session.password,
-                            .certified_name = connection.peer().certified_name};
+bool Server::authorize(Connection& connection, Session& session, std::string_view brick) const {
+  Applicant applicant = applicant_on(connection);
+  applicant.subdir = session.subdir_path;
+  // The volume's password adds nothing to a grant.
+  if (applicant.key.empty() || is_node(applicant)) {
+    applicant.username = session.username;
+    applicant.password = session.password;
+  }
+  if (is_node(applicant)) applicant.certified_name.reset();  // auth.ssl-allow does not name it
   const Verdict address =
       judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to);
   const Verdict login = judge_login(raw_options_, brick, applicant, options_.strict_auth);
@@ -276,8 +283,11 @@ bool Server::authorize(const Connection& connection, Session& session,
 /// Unlike a client, a brick must have the volume's credentials. May suspend.
 bool Server::is_brick_of_volume(const Applicant& applicant) const {
   const std::string brick = auth_name(*children().front());
-  return judge_login(raw_options_, brick, applicant, true) == Verdict::accept &&
-         judge_certificate(raw_options_, brick, applicant) != Verdict::reject &&
+  const Result<Admitted> admitted = admit(applicant, true);
+  return admitted && !admitted->has_grant &&
+         judge_login(raw_options_, brick, applicant, true) == Verdict::accept &&
+         (is_node(applicant) ||
+          judge_certificate(raw_options_, brick, applicant) != Verdict::reject) &&
          judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
              Verdict::reject;
 }

@@ -6,6 +6,7 @@
 
 #include "core/options.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/credentials/admission.h"
 
 namespace ashlar::server {
 
@@ -42,6 +43,9 @@ struct Options {
   std::string relay_peers;
   std::string generation;
   std::string place;
+  std::string credential;
+  std::string admission_rules;
+  bool are_grants_read_only = false;
   std::string request_log;
 
   static constexpr auto keys = std::tuple{
@@ -97,6 +101,12 @@ struct Options {
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
       key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
+      key(admission::credential_option, &Options::credential,
+          "Set by glusterd: the file of this node's credential"),
+      key(admission::rules_option, &Options::admission_rules,
+          "Set by glusterd: the keys that may connect, and their rights"),
+      key(admission::read_only_option, &Options::are_grants_read_only,
+          "Set by glusterd: no client with a credential may write"),
       key("ashlar.place", &Options::place,
           "The translators that a client must have above the brick"),
       key("request-log", &Options::request_log,

@@ -27,6 +27,13 @@ TransportOptions transport_options(const Options& options) {
   return out;
 }
 
+std::shared_ptr<TlsCredentials> certificates_for(const Options& options, const TlsOptions& tls) {
+  if (options.credential.empty()) return credentials_of(tls);
+  std::shared_ptr<TlsCredentials> own = TlsCredentials::of_file(options.credential);
+  own->for_others = credentials_of(tls);
+  return own;
+}
+
 /// The volume's id is an option of the io-stats or posix translator below.
 std::string find_volume_id(const GraphSpec& spec) {
   for (const XlatorSpec& one : spec)
@@ -101,7 +108,9 @@ Result<Void> Server::init() {
   };
   TRY(tls_, load_options<TlsOptions>(raw_options_, name()));
   TransportOptions to_clients = transport_options(options_);
-  to_clients.tls = credentials_of(tls_);
+  to_clients.tls = certificates_for(options_, tls_);
+  TRY(rules_, admission::Rules::decode(options_.admission_rules));
+  watch_expiry();
   rpc_ = std::make_unique<RpcServer>(lane(), name(), connection_options, to_clients);
   rpc_->add(fops_);
   rpc_->add(handshake_);
@@ -134,6 +143,8 @@ void Server::configure_relay(PeerBricks peers) {
   links.transport = transport_options(options_);
   links.transport.connect_timeout = std::chrono::seconds(5);
   links.transport.tls = rpc_->transport_options().tls;
+  if (!options_.credential.empty() && rules_.mode == admission::Mode::open)
+    links.transport.tls = rpc_->transport_options().tls->for_others;
   if (!options_.allow_insecure)
     links.transport.local_port = TransportOptions::LocalPort::privileged;
   if (options_.transport_type == "sim") links.sim_name = options_.sim_name;
@@ -146,14 +157,21 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(changed.qos_rules));
   TRY(PeerBricks peers, parse_peer_bricks(changed.relay_peers));
+  // A node that has left its pool serves no rules any more, and that must not open the brick.
+  if (!changed.admission_rules.empty()) {
+    TRY(rules_, admission::Rules::decode(changed.admission_rules));
+  }
   throttle_.configure(rules);
-  if (tls != tls_) rpc_->transport_options().tls = credentials_of(tls);
+  if (tls != tls_ || changed.credential != options_.credential)
+    rpc_->transport_options().tls = certificates_for(changed, tls);
   if (tls.is_enabled && !tls_.is_enabled) refuse_plain_connections();
   tls_ = tls;
   const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
   follow_generation(before.generation);
   disconnect_misplaced_clients();
+  enforce_rules();
+  watch_expiry();
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
@@ -162,7 +180,10 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   rpc_->connection_options().needs_privileged_port = !options_.allow_insecure;
   rpc_->for_each(
       [&](Connection& connection) { connection.set_outstanding_max(options_.outstanding_limit); });
-  if (options_.dynamic_auth) nursery_.spawn([this] { check_sessions_again(); });
+  if (options_.dynamic_auth)
+    nursery_.spawn([this] { check_sessions_again(); });
+  else if (options_.admission_rules != before.admission_rules)
+    nursery_.spawn([this] { relay_.check_bricks_again(); });
   return Void{};
 }
 
@@ -359,6 +380,7 @@ void Server::dump(StateDump& out) const {
     out.value(key + "open-fds", session->fds.size());
     out.value(key + "op-version", session->op_version);
     out.value(key + "subdir", session->subdir_path);
+    out.value(key + "admitted-by", std::string(session->proof));
   });
 }
 

@@ -58,7 +58,7 @@ class HandshakeProgram final : public Program {
 /// Place    top of a brick graph; one child, the brick.
 /// Promise  a client's fds and leases are released when its connection ends, and so are its locks,
 ///          except for those with lock_keys::keep.
-class Server final : public Xlator, public ClientSource {
+class Server final : public Xlator, public ClientSource, public admission::Enforcer {
  public:
   using Options = server::Options;
   Server(Setup setup, Options options);
@@ -70,6 +70,8 @@ class Server final : public Xlator, public ClientSource {
   void notify(Xlator& from, const Event& event) override;
   void dump(StateDump& out) const override;
   std::vector<ConnectedClient> connected_clients() const override;
+  const admission::Rules& rules() const override { return rules_; }
+  std::vector<Visitor> visitors() const override;
   using Xlator::fop;
   /// Answers qos::counters. The requests of clients do not pass here.
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
@@ -105,6 +107,20 @@ class Server final : public Xlator, public ClientSource {
   void report_retired_source(const Inode& file);
 
  private:
+  struct Admitted {
+    std::string_view proof;
+    bool has_grant = false, is_read_only = false;
+  };
+  /// The one decision by the pool's rules. The auth options can restrict it further.
+  /// errors  the refusals of protocol/credentials/admission.h
+  Result<Admitted> admit(const Applicant& applicant, bool has_password) const;
+  /// As above, and gives the session its rights.
+  Result<Void> admit(Connection& connection, Session& session) const;
+  bool is_node(const Applicant& applicant) const;
+  /// Disconnects the clients that the rules no longer admit.
+  void enforce_rules();
+  void watch_expiry();
+
   Result<Endpoint> endpoint_from_options() const;
   Result<Void> listen(const Endpoint& wanted);
   Result<Void> greet(Connection& connection, const Dict& dict, Dict& answer);
@@ -116,7 +132,7 @@ class Server final : public Xlator, public ClientSource {
   Result<Void> find_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
-  bool authorize(const Connection& connection, Session& session, std::string_view brick) const;
+  bool authorize(Connection& connection, Session& session, std::string_view brick) const;
   bool is_brick_of_volume(const Applicant& applicant) const;
   void configure_relay(PeerBricks peers);
   void post_client_event(const char* event, const Connection& connection,
@@ -137,6 +153,8 @@ class Server final : public Xlator, public ClientSource {
   Options options_;
   OptionMap raw_options_;  ///< As the volfile has them, for those that carry a brick's name.
   TlsOptions tls_;
+  admission::Rules rules_;
+  bool watches_expiry_ = false;
   Endpoint endpoint_;
   FopProgram fops_{*this};
   HandshakeProgram handshake_{*this};

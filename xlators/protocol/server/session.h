@@ -80,6 +80,9 @@ struct Session final : Slot {
   std::int64_t op_version = 0;
   bool is_reopening = false;        ///< See handshake_keys::reopens.
   bool lacks_thin_arbiter = false;  ///< See thin_arbiter_report::is_reached.
+  std::string_view proof;           ///< See admission::Enforcer::Visitor.
+  bool has_grant = false;           ///< It has shown a client's credential.
+  bool is_read_only = false;
   bool is_trusted = false;
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.

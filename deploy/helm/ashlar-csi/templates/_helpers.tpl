@@ -71,8 +71,11 @@ readinessProbe:
   hostPath: {path: /run/gluster/mounts, type: DirectoryOrCreate}
 {{- end }}
 
-{{/* The image has links from /etc/ssl to the first directory. Only the existence of secure-access matters. */}}
+{{/* The image has links from /etc/ssl to /etc/ashlar-tls. Only the existence of secure-access matters. */}}
 {{- define "ashlar.tlsMounts" -}}
+{{- if (.Values.credentials).secretName }}
+- {name: credentials, mountPath: /etc/glusterfs/credentials, readOnly: true}
+{{- end }}
 {{- if .Values.tls.secretName }}
 - {name: tls, mountPath: /etc/ashlar-tls, readOnly: true}
 {{- end }}
@@ -82,6 +85,10 @@ readinessProbe:
 {{- end }}
 
 {{- define "ashlar.tlsVolumes" -}}
+{{- if (.Values.credentials).secretName }}
+- name: credentials
+  secret: {secretName: {{ .Values.credentials.secretName | quote }}, defaultMode: 256}
+{{- end }}
 {{- if .Values.tls.secretName }}
 - name: tls
   secret: {secretName: {{ .Values.tls.secretName | quote }}, defaultMode: 256}

@@ -70,7 +70,8 @@ Result<Endpoint> PeerLink::find_peer() {
     return Void{};
   };
   TransportOptions to_glusterd = settings_.transport;
-  to_glusterd.tls = management_credentials();
+  if (!to_glusterd.tls || !to_glusterd.tls->is_credential())
+    to_glusterd.tls = management_credentials();
   TRY_VOID(with_connection(lane_, Endpoint(found), to_glusterd, {}, "relay-portmap", ask));
   return found;
 }

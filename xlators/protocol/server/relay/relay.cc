@@ -131,12 +131,9 @@ void Relay::serve_login(IncomingCall& call) {
   if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
   const Dict& dict = request->dict.dict;
   Connection& connection = call.connection();
-  Applicant applicant{.host = connection.peer().host,
-                      .port = connection.peer().port,
-                      .subdir = "/",
-                      .username = std::string(dict.get_text("username").value_or("")),
-                      .password = std::string(dict.get_text("password").value_or("")),
-                      .certified_name = connection.peer().certified_name};
+  Applicant applicant = applicant_on(connection);
+  applicant.username = dict.get_text("username").value_or("");
+  applicant.password = dict.get_text("password").value_or("");
   if (!is_brick_(applicant)) {
     log_.warning("{} may not fetch relayed data: it is not admitted as a brick of this volume",
                  connection.peer().text);

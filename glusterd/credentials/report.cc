@@ -1,0 +1,32 @@
+// Warns of grants that expire, and of a node's credential that cannot be renewed.
+#include <fmt/format.h>
+
+#include "core/units.h"
+#include "glusterd/credentials/credentials.h"
+
+namespace ashlar::glusterd {
+
+void Credentials::check(Services& services, const NodeFacts& facts, Findings& findings) {
+  constexpr std::int64_t notice_s = 14 * units::day_s;
+  if (const std::string& failure = services.access.failure(); !failure.empty())
+    findings.problem(coded("certificate-invalid"),
+                     "glusterd cannot write this node's credential: " + failure,
+                     "Remove the cause; glusterd tries again every minute");
+  if (facts.is_for_pool_report && facts.has_majority && !services.pool.is_leader()) return;
+  const std::int64_t now_s = services.lane.wall_time().sec;
+  for (const auto& [volume, grants] : services.cluster.state().settings.access.grants)
+    for (const Grant& grant : grants) {
+      if (grant.expires_s == 0 || grant.expires_s > now_s + notice_s) continue;
+      findings.about(volume).warning(
+          coded("grant-expiring"),
+          fmt::format("the grant {} of volume {} {} at {}", grant.name, volume,
+                      grant.expires_s > now_s ? "expires" : "expired",
+                      units::local_time_text(grant.expires_s)),
+          fmt::format(
+              "Give the client a new credential from 'gluster volume authorize {0} {1}{3}', "
+              "and then run 'gluster volume revoke {0} {1} key {2}'",
+              volume, grant.name, grant.id(), grant.is_read_only ? " read-only" : ""));
+    }
+}
+
+}  // namespace ashlar::glusterd

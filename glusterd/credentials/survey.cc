@@ -1,0 +1,116 @@
+// Collects the rules and the clients of this node's servers, and merges the replies of all nodes.
+#include "glusterd/credentials/survey.h"
+
+#include <fmt/format.h>
+
+#include "core/name_text.h"
+#include "glusterd/commands/client_kinds.h"
+#include "glusterd/commands/reporting.h"
+#include "glusterd/georep/supervisor.h"
+#include "glusterd/state/json_text.h"
+#include "protocol/credentials/operations.h"
+#include "rpc/tls/secure_access.h"
+
+namespace ashlar::glusterd {
+namespace {
+
+using Json = nlohmann::json;
+
+struct SurveyedServer {
+  std::string volume, label;
+  std::function<Result<Json>(const Json&)> ask;
+};
+
+/// Returns this node's running bricks and receivers of geo-replication.
+std::vector<SurveyedServer> surveyed_servers(Services& services, const std::string& volume) {
+  std::vector<SurveyedServer> servers;
+  for (const auto& [name, record] : services.cluster.state().volumes) {
+    if (!volume.empty() && name != volume) continue;
+    for (const Brick& brick : services.bricks.local_bricks(record.volume))
+      if (services.bricks.is_online(name, brick))
+        servers.push_back(
+            {name, "brick " + brick_name(brick),
+             [&services, of = record.volume, brick](const Json& question) {
+               return services.bricks.ask(of, {brick}, msg::brick_status, question).front();
+             }});
+    const auto receiver = services.feature<GeorepSupervisor>().find(name + ".receiver");
+    if (receiver && receiver->is_online())
+      servers.push_back({name, "the receiver of volume " + name, [receiver](const Json& question) {
+                           return receiver->ask(msg::brick_status, question,
+                                                std::chrono::seconds(3));
+                         }});
+  }
+  return servers;
+}
+
+}  // namespace
+
+Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
+  const std::uint64_t revision = services.cluster.state().settings.access.revision;
+  const bool has_authority = services.access.credential() != nullptr;
+  // Without that file, a client with an administrator's certificate asks glusterd in plain.
+  const bool accepts_certificates =
+      offload_brief([&] { return has_secure_access(services.settings.working_directory); });
+  AccessSurvey found;
+  const auto servers = surveyed_servers(services, text_in(fields.all(), "volume"));
+  parallel(servers, [&](const SurveyedServer& server) {
+    const Json answer = server.ask({{"what", "admission"}}).value_or(Json());
+    const admission::Rules rules =
+        has_authority ? services.access.rules_of(server.volume) : admission::Rules{};
+    if (text_in(answer, "rules") != rules.encode()) found.late.insert(server.label);
+    for (const Json& client : list_in(answer, "clients")) {
+      const std::string proof = text_in(client, "proof");
+      if (text_in(client, "process") == "rebalance" && flag_in(client, "has_password"))
+        found.rebalanced.insert(server.volume);
+      if (proof == "credential" || proof == "own-host" ||
+          (proof == "certificate" && accepts_certificates))
+        continue;
+      (flag_in(client, "has_password") ? found.own_processes : found.strangers)
+          .insert(fmt::format("volume {}: {}", server.volume,
+                              name_text::for_terminal(describe_client(client))));
+    }
+    return Void{};
+  });
+  found.strangers.merge(services.handshake.plain_snapshot_clients());
+  return Json{{"revision", services.access.failure().empty() ? revision : 0},
+              {"late", found.late},
+              {"strangers", found.strangers},
+              {"own_processes", found.own_processes},
+              {"rebalanced", found.rebalanced}};
+}
+
+AccessSurvey survey_access(Services& services, const std::string& volume) {
+  const std::uint64_t revision = services.cluster.state().settings.access.revision;
+  AccessSurvey all;
+  parallel(all_nodes(services), [&](const Pool::Node& node) {
+    const Json part = service_on(services, node, cli_protocol::op::node_admission,
+                                 {{"volume", volume}}, Json::object());
+    if (part.contains("failure"))
+      all.unreachable.insert("node " + node.name());
+    else if (number_in(part, "revision") < revision)
+      all.late.insert("node " + node.name());
+    const auto take = [&](const char* name, std::set<std::string>& into) {
+      for (const Json& one : list_in(part, name))
+        if (one.is_string()) into.insert(one.get<std::string>());
+    };
+    take("late", all.late);
+    take("strangers", all.strangers);
+    take("own_processes", all.own_processes);
+    take("rebalanced", all.rebalanced);
+    return Void{};
+  });
+  return all;
+}
+
+AccessSurvey await_access(Services& services, std::set<std::string> AccessSurvey::* pending,
+                          const std::string& volume) {
+  const Nanos end = services.lane.now() + std::chrono::seconds(30);
+  for (;;) {
+    AccessSurvey survey = survey_access(services, volume);
+    if ((survey.*pending).empty() || services.lane.now() >= end ||
+        this_fiber::sleep_for(std::chrono::milliseconds(100)) == Wake::canceled)
+      return survey;
+  }
+}
+
+}  // namespace ashlar::glusterd

@@ -1,0 +1,98 @@
+// What a session with a read-only grant may send. A fop that is not named here is refused.
+#pragma once
+
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "core/call.h"
+#include "core/lease.h"
+#include "protocol/brick/ipc_requests.h"
+#include "protocol/caller_flags.h"
+#include "protocol/cluster/lock_delegation.h"
+#include "protocol/compound/rmdir_steps.h"
+#include "protocol/compound_keys.h"
+#include "protocol/delegation.h"
+#include "protocol/fops/effects.h"
+#include "protocol/monitoring/trace.h"
+#include "protocol/recovery_keys.h"
+
+namespace ashlar::server {
+
+/// Whether an XATTROP only reads. Many keys of its xdata are commands, so Ashlar's own keys pass
+/// only if they are known to be questions.
+inline bool only_reads_counters(XattropFlags type, const Dict& counters, const Dict& xdata) {
+  static constexpr KeyName questions[] = {
+      disperse_keys::atomic_writes, recovery_keys::unverified_since,
+      recovery_keys::token,         recovery_keys::skip_sync,
+      compound_keys::unlock,        compound_keys::unlock_start,
+      compound_keys::deferrable,    lost_writes::loss_key,
+      caller_keys::groups,          trace::context};
+  for (const auto& [key, operand] : counters)
+    if (changes_value(type, operand)) return false;
+  for (const auto& [key, value] : xdata) {
+    const std::string_view name = key.text();
+    const bool may_command = name.starts_with("ashlar") || name.starts_with("glusterfs.xattrop-");
+    if (may_command && std::ranges::count(questions, name, &KeyName::text) == 0) return false;
+  }
+  return type == XattropFlags::add32 || type == XattropFlags::add64;
+}
+
+/// Whether the XATTROP that is attached to a lock or a sync only reads, if there is one.
+inline bool only_reads_counters(const Dict& xdata) {
+  return only_reads_counters(XattropFlags::add32,
+                             compound_keys::extract(xdata, compound_keys::count),
+                             compound_keys::extract(xdata, compound_keys::along));
+}
+
+/// Removes the optional parts of a request that could change something, and returns whether the
+/// rest only reads. Inode locks become shared locks, which still keep writers out.
+template <class F>
+bool reduce_to_read(F& op) {
+  if constexpr (std::same_as<F, Lookup>) {
+    op.xdata.erase(keys::gfid_req);
+    op.xdata.erase(compound_keys::before_rmdir);
+    op.xdata.erase("glusterfs.clean.writexattr");
+    return true;
+  } else if constexpr (AnyOf<F, Readdir, Readdirp>) {
+    if (op.xdata.erase(delegation::write_key)) op.xdata.erase(delegation::id_key);
+    return true;
+  } else if constexpr (std::same_as<F, Open>) {
+    return (op.flags & (O_ACCMODE | O_TRUNC | O_CREAT | O_APPEND)) == O_RDONLY;
+  } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
+    return only_reads_counters(op.flags, op.dict, op.xdata);
+  } else if constexpr (std::same_as<F, Fsync>) {
+    return only_reads_counters(op.xdata) && !op.xdata.contains(lost_writes::accepted_key) &&
+           !op.xdata.contains(lost_writes::repaired_key);
+  } else if constexpr (AnyOf<F, Inodelk, Finodelk>) {
+    if (op.flock.type != Flock::unlock) op.flock.type = Flock::read;
+    return only_reads_counters(op.xdata);
+  } else if constexpr (std::same_as<F, Lk>) {
+    op.xdata.erase(lock_delegation::delegate);
+    if (op.cmd == LockCmd::getlk || op.cmd == LockCmd::getlk_fd) return true;
+    return (op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw) &&
+           (op.flock.type == Flock::read || op.flock.type == Flock::unlock);
+  } else if constexpr (std::same_as<F, Lease>) {
+    return op.lease.lease_type <= lease_type::read && !op.xdata.contains(delegation::write_key) &&
+           !op.xdata.contains(delegation::new_gfid_key);
+  } else if constexpr (std::same_as<F, Ipc>) {
+    const ipc_requests::Row* request = ipc_requests::find(op.op);
+    return request && request->sender == ipc_requests::Sender::any_client;
+  } else {
+    return InodeRead<F> || AnyOf<F, Opendir, Statfs, Flush, Fsyncdir>;
+  }
+}
+
+/// Makes the request one that changes nothing, or returns the error with which it is refused.
+template <class F>
+Errno confine_to_reading(Call& call, F& op) {
+  if (call.pid < 0) call.pid = 0;
+  // With this pid, the brick does not take an abandoned lock for an interrupted change.
+  if constexpr (AnyOf<F, Inodelk, Finodelk>) call.pid = pids::heal_info;
+  call.time_flags &= caller_flags::all | delegation::tracked_flag;  // drops the times to set
+  if (reduce_to_read(op)) return Errno::ok;
+  // Disperse would take EROFS from a sync for a failed disk, and stop reading from the brick.
+  return AnyOf<F, Fsync, Ipc> ? Errno::perm : Errno::rofs;
+}
+
+}  // namespace ashlar::server
