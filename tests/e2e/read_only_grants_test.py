@@ -59,6 +59,9 @@ def check_reader(box, form, bricks, *options):
         (folder / "mode").chmod(0o600)
     wanted = trees.manifest(writer.path, times=False)
     writer.unmount()
+    volume.stop()  # the bricks would store the times of the last writes later
+    volume.start()
+    volume.kill_brick(index=0)
 
     def read_all(count, *more):
         before = on_bricks(volume)
@@ -69,7 +72,9 @@ def check_reader(box, form, bricks, *options):
         trees.assert_same(wanted, trees.manifest(reader.path, times=False))
         assert_read_only(reader)
         reader.abandon()
-        assert on_bricks(volume) == before
+        for (old_tree, old_xattrs), (tree, xattrs) in zip(before, on_bricks(volume)):
+            trees.assert_same(old_tree, tree)
+            assert xattrs == old_xattrs, set(xattrs.split("\n\n")) ^ set(old_xattrs.split("\n\n"))
 
     read_all(bricks - 1)
     volume.restart_brick()
@@ -90,7 +95,7 @@ def test_shards_with_an_arbiter(box):
 
 
 @timeout(400)
-def test_fragments(box):
+def test_dispersed_files(box):
     check_reader(box, ("disperse", "3", "redundancy", "1"), 3)
 
 
@@ -122,6 +127,44 @@ def test_directories_that_a_new_brick_lacks(box):
     trees.assert_same(wanted, trees.manifest(mount_with(node, volume, credential).path, times=False))
     node.gluster("volume", "rebalance", "vol", "start", "force")
     trees.assert_same(wanted, trees.manifest(mount_with(node, volume, credential).path, times=False))
+
+
+@timeout(300)
+def test_files_that_a_writer_keeps_replacing(box):
+    node = box.node()
+    slow_renames = (("debug.delay-gen", "posix"), ("delay-gen.enable", "rename"), ("delay-gen.delay-percentage", "100"),
+                    ("delay-gen.delay-duration", "50000"))
+    volume = Volume.create(node, bricks=3, options=slow_renames)
+    writer = node.mount(node, "vol")
+    reader = mount_with(node, volume, authorize(volume, "reader", "read-only"), "entry-timeout=0,attribute-timeout=0")
+    (writer / "dir").mkdir()
+    (writer / "file").write_text("text\n")
+    wait_for("the file", (reader / "file").read_text)
+    script = f"cd {writer.path}; for n in $(seq 15); do echo text > $n; mv $n file; mv dir moved; mv moved dir; done"
+    with node.start(["sh", "-ec", script]) as renames:
+        while renames.poll() is None:
+            for name in ("file", "dir", "moved"):
+                try:
+                    assert (reader / name).stat().st_size == 5 or name != "file"
+                except OSError as error:
+                    assert error.errno == errno.ESTALE or (error.errno == errno.ENOENT and name != "file"), error
+    assert renames.returncode == 0 and (reader / "file").read_text() == "text\n"
+
+
+@timeout(200)
+def test_files_whose_linkto_files_are_missing(box):
+    node = box.node()
+    volume = Volume.create(node, options=(("cluster.lookup-optimize", "off"),))
+    writer = node.mount(node, "vol")
+    trees.make_tree(writer.path, 30)
+    wanted = trees.manifest(writer.path, times=False)
+    writer.unmount()
+    node.gluster("volume", "add-brick", "vol", volume.brick_name() + "-new", "force")
+    node.gluster("volume", "rebalance", "vol", "fix-layout", "start")
+    wait_for("the layouts", lambda: "completed" in node.gluster("volume", "rebalance", "vol", "status").stdout)
+    reader = mount_with(node, volume, authorize(volume, "reader", "read-only"))
+    assert all(os.path.lexists(reader / path) for path in wanted)
+    trees.assert_same(wanted, trees.manifest(reader.path, times=False))
 
 
 @timeout(200)

@@ -181,7 +181,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
                                          "peer rename <HOSTNAME> <NEW-HOSTNAME>",
                                          "peer replace <HOSTNAME> [token <TOKEN>]",
                                          "pool secure [force | status | off]",
-"peer recover {<LOST-HOSTNAME> ... | forget}"};
+                                         "peer recover {<LOST-HOSTNAME> ... | forget}"};
   const std::vector<std::string> volume = {
       "volume add-brick <VOLNAME> class <CLASS> [replica <COUNT> [arbiter 1] | "
       "disperse <COUNT> [redundancy <COUNT>]] <NEW-BRICK> ... [force]",

@@ -86,7 +86,9 @@ void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr
     }
   for (const NameDomain& domain : locks.name_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_gone(lock.holder) || !is_of_replicate(domain.name)) continue;
+      const bool only_inspects =
+          lock.extent.type == EntrylkType::read && lock.holder.pid == pids::heal_info;
+      if (!is_gone(lock.holder) || only_inspects || !is_of_replicate(domain.name)) continue;
       if (!lock.extent.name.empty())
         xattrops.push_back(entry_dirty_op(inode, lock.extent.name));
       else

@@ -46,7 +46,7 @@ inline bool only_reads_counters(const Dict& xdata) {
 }
 
 /// Removes the optional parts of a request that could change something, and returns whether the
-/// rest only reads. Inode locks become shared locks, which still keep writers out.
+/// rest only reads. The locks of translators become read locks, which still keep writers out.
 template <class F>
 bool reduce_to_read(F& op) {
   if constexpr (std::same_as<F, Lookup>) {
@@ -67,6 +67,9 @@ bool reduce_to_read(F& op) {
   } else if constexpr (AnyOf<F, Inodelk, Finodelk>) {
     if (op.flock.type != Flock::unlock) op.flock.type = Flock::read;
     return only_reads_counters(op.xdata);
+  } else if constexpr (AnyOf<F, Entrylk, Fentrylk>) {
+    op.type = EntrylkType::read;  // a lookup takes this lock to wait for another client's rename
+    return true;
   } else if constexpr (std::same_as<F, Lk>) {
     op.xdata.erase(lock_delegation::delegate);
     if (op.cmd == LockCmd::getlk || op.cmd == LockCmd::getlk_fd) return true;
@@ -88,7 +91,7 @@ template <class F>
 Errno confine_to_reading(Call& call, F& op) {
   if (call.pid < 0) call.pid = 0;
   // With this pid, the brick does not take an abandoned lock for an interrupted change.
-  if constexpr (AnyOf<F, Inodelk, Finodelk>) call.pid = pids::heal_info;
+  if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>) call.pid = pids::heal_info;
   call.time_flags &= caller_flags::all | delegation::tracked_flag;  // drops the times to set
   if (reduce_to_read(op)) return Errno::ok;
   // Disperse would take EROFS from a sync for a failed disk, and stop reading from the brick.
