@@ -149,7 +149,8 @@ def test_a_bad_credential_is_explained(box):
     assert "cannot be read" in refusal(mount_with, client, volume, box.scratch)
     certificates, begin, _ = good.partition("-----BEGIN PRIVATE")
     other_key = begin + authorize(volume, "other").read_text().partition(begin)[2]
-    for text in ("", good[:-60], certificates, certificates + other_key, good[:300] + good[300:340].swapcase() + good[340:]):
+    for text in ("", good[:-60], certificates, certificates + other_key,
+                 good[:300] + good[300:340].swapcase() + good[340:]):
         path.write_text(text)
         assert f"{path} is damaged" in refusal(mount_with, client, volume, path)
     elsewhere = Volume.create(box.node(), start=False)
@@ -164,7 +165,8 @@ def test_a_bad_credential_is_explained(box):
     with GfapiClient(client, volume.node, volume.name) as program:
         assert program.ask("create", "/by-library") == "ok"
     volume.set("auth.allow", "10.98.0.77")
-    wait_for("the new rule", lambda: client.address not in volume.node.gluster("volume", "status", "vol", "clients").stdout)
+    wait_for("the new rule",
+             lambda: client.address not in volume.node.gluster("volume", "status", "vol", "clients").stdout)
     assert "auth.allow" in refusal(client.mount, volume.node, volume.name)
 
 
@@ -192,7 +194,8 @@ def test_commands_check_their_input(box):
     gluster("pool", "secure", "force")
     wait_for("the refusal", lambda: "credential is missing" in mount.log())
     assert "cannot enforce" in refusal(gluster, "system::", "export-classic", box.scratch / "export")
-    assert "RDMA" in refusal(gluster, "volume", "create", "fast", "transport", "rdma", volume.brick_name() + "2", "force")
+    assert "RDMA" in refusal(gluster, "volume", "create", "fast", "transport", "rdma",
+                             volume.brick_name() + "2", "force")
     volume.node.kill_glusterd()
     volume.node.start_glusterd()
     assert "credential is missing" in refusal(client.mount, volume.node, volume.name)
@@ -313,7 +316,8 @@ def test_the_services_of_the_pool_keep_working_and_show_no_key(box):
     shown = [(box.scratch / "state").read_text(), volume.statedump(volume.brick_pid()), volume.statedump(gateway.pid()),
              gluster("health", "--json", check=False).stdout]
     with GfapiClient(client, nodes[0], "vol") as program:
-        assert [program.ask("volfile-has", word) for word in ("remote-host", "PRIVATE", "password")] == ["yes", "no", "no"]
+        found = [program.ask("volfile-has", word) for word in ("remote-host", "PRIVATE", "password")]
+        assert found == ["yes", "no", "no"]
     for path in ("health", "volumes/vol"):
         shown.append(nodes[0].run(["curl", "-sf", "--unix-socket", "/run/gluster/monitor.socket",
                                    f"http://localhost/api/{path}"]).stdout)

@@ -34,7 +34,8 @@ def quick_start(box):
 
 
 def mount_further_volume(site, name):
-    install(site.nodes["client1"], authorize(Volume(site.nodes["server1"], name, f"/srv/disk1/{name}"), "client1"), name)
+    volume = Volume(site.nodes["server1"], name, f"/srv/disk1/{name}")
+    install(site.nodes["client1"], authorize(volume, "client1"), name)
     do(site, "client1", f"mkdir /mnt/{name} && mount -t glusterfs server1:/{name} /mnt/{name}")
 
 

@@ -91,7 +91,8 @@ def test_distributed_replicas_with_heal_by_clients(box):
 
 @timeout(400)
 def test_shards_with_an_arbiter(box):
-    check_reader(box, ("replica", "3", "arbiter", "1"), 3, ("features.shard", "on"), ("features.shard-block-size", "4MB"))
+    check_reader(box, ("replica", "3", "arbiter", "1"), 3,
+                 ("features.shard", "on"), ("features.shard-block-size", "4MB"))
 
 
 @timeout(400)
