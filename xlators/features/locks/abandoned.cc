@@ -76,7 +76,8 @@ void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr
   const InodePtr inode(&locks.inode);
   for (const RangeDomain& domain : locks.range_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_gone(lock.holder)) continue;
+      const bool only_inspects = !lock.extent.is_write && lock.holder.pid == pids::heal_info;
+      if (!is_gone(lock.holder) || only_inspects) continue;
       if (is_of_replicate(domain.name))
         xattrops.push_back(lock.extent.range.start == metadata_start ? afr_dirty_op(inode, 1)
                                                                      : index_refresh_op(inode));
@@ -85,7 +86,9 @@ void Locks::add_abandoned(const InodeLocks& locks, const std::optional<ClientPtr
     }
   for (const NameDomain& domain : locks.name_domains)
     for (const auto& lock : domain.granted) {
-      if (!is_gone(lock.holder) || !is_of_replicate(domain.name)) continue;
+      const bool only_inspects =
+          lock.extent.type == EntrylkType::read && lock.holder.pid == pids::heal_info;
+      if (!is_gone(lock.holder) || only_inspects || !is_of_replicate(domain.name)) continue;
       if (!lock.extent.name.empty())
         xattrops.push_back(entry_dirty_op(inode, lock.extent.name));
       else
