@@ -127,8 +127,11 @@ std::optional<OptionMap> client_delegation_options(const XlatorSpec& utime, cons
        {std::pair("ashlar.delegations", "mode"), {"ashlar.delegation-cache-size", "cache-size"}})
     if (const auto set = utime.options.find(name); set != utime.options.end())
       options[own_name] = set->second;
-  // A logged file is sent as a PUT, which shard does not support.
-  if (shard && options.contains("mode") && options["mode"] == "write") options["mode"] = "read";
+  // A logged file is sent as a PUT, which shard does not support. An NFS client does not
+  // repeat an acknowledged change of names or attributes when its server fails.
+  if ((shard || arguments.mount.nfs_export) && options.contains("mode") &&
+      options["mode"] == "write")
+    options["mode"] = "read";
   if (is_switched_off("delegations", spec)) options["mode"] = "off";
   return options;
 }
@@ -156,11 +159,12 @@ std::optional<OptionMap> sequential_read_options(const XlatorSpec& write_behind,
 }
 
 /// Only features/utime lets a client know a ctime in advance. Shard and stripe split the write that
-/// carries the attributes.
+/// carries the attributes. An NFS server must not acknowledge attributes that are held back.
 std::optional<OptionMap> new_files_options(const XlatorSpec&, const GraphSpec& spec,
-                                           const Arguments&) {
-  if (!find_type(spec, "features/utime") || find_type(spec, "features/shard") ||
-      find_type(spec, "cluster/stripe") || is_switched_off("new-files", spec))
+                                           const Arguments& arguments) {
+  if (arguments.mount.nfs_export || !find_type(spec, "features/utime") ||
+      find_type(spec, "features/shard") || find_type(spec, "cluster/stripe") ||
+      is_switched_off("new-files", spec))
     return {};
   return OptionMap{};
 }

@@ -286,6 +286,8 @@ const std::vector<Row>& rows() {
       {"immutable", 0, maybe, "BOOL", "Open the files of a read-only mount without a request",
        flag(&MountOptions::immutable)},
       {"idmap", 0, none, "", "Allow ID-mapped mounts; implies --acl", flag(&MountOptions::idmap)},
+      {"nfs-export", 0, none, "", "Lasting file handles for an NFS server; implies --acl",
+       flag(&MountOptions::nfs_export)},
       {"resolve-gids", 0, none, "", "Groups from the user database",
        flag(&MountOptions::resolve_gids)},
       {"use-readdirp", 0, maybe, "BOOL", "Read directories with attributes",
@@ -431,6 +433,16 @@ Result<Void> apply_idmap(MountOptions& mount) {
   return Void{};
 }
 
+Result<Void> apply_nfs_export(MountOptions& mount) {
+  if (!mount.nfs_export) return Void{};
+  if (mount.aux_gfid_mount)
+    return fail(Errno::inval, {},
+                "with the option nfs-export a directory must have one path, and aux-gfid-mount "
+                "gives it another: remove one of the two options");
+  mount.acl = true;  // only the kernel knows the groups for which its NFS server acts
+  return Void{};
+}
+
 /// A process that takes a mount over has the options of the mount's first client.
 Result<Void> check_takeover(const Arguments& arguments, std::set<std::string_view> given) {
   const bool resumes = given.erase("resume") > 0;
@@ -503,6 +515,7 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   TRY_VOID(check_together(arguments, given));
   TRY_VOID(apply_immutable(arguments, given));
   TRY_VOID(apply_idmap(arguments.mount));
+  TRY_VOID(apply_nfs_export(arguments.mount));
   return arguments;
 }
 

@@ -24,6 +24,7 @@
 #include "protocol/journal.h"
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
+#include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
@@ -98,6 +99,7 @@ inline constexpr auto table = [] {
       {s3::status_ipc, "gateway status", own_process},
       {salvage::control_ipc, "control salvage", own_process},
       {seal::set_ipc, "seal brick", trusted_client},
+      {short_gfid::complete_ipc, "complete gfid", any_client},
       {strays::set_aside_ipc, "set stray aside", any_client},  // every client heals names
       {thin_arbiter_report::ipc, "report thin arbiter", any_client},
       {unsynced::query_ipc, "query unsynced changes", own_process},

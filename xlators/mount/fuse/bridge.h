@@ -172,7 +172,7 @@ class Bridge {
   RealLane& lane_;
   const MountOptions options_;
   const Log log_{"fuse"};
-  NodeTable nodes_;
+  NodeTable nodes_{options_.nfs_export};
   MetaNodes meta_;
   KernelCache cache_{options_, lane_};
   PathRetries retries_{*this};

@@ -31,6 +31,8 @@ struct MountOptions {
   bool immutable = false;
   /// Allows ID-mapped mounts, for which only the kernel checks permissions. Needs `acl`.
   bool idmap = false;
+  /// File handles last as long as their files, so that an NFS server can export the mount.
+  bool nfs_export = false;
   bool enable_ino32 = false;
   /// Whether the kernel keeps its pages of a file that is opened. automatic: unless the file may
   /// have changed, see PageVersion; GlusterFS drops them each time. on: always; off: never.

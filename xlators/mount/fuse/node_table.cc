@@ -2,10 +2,21 @@
 #include "xlators/mount/fuse/node_table.h"
 
 #include "core/check.h"
+#include "core/log.h"
+#include "protocol/names/short_gfid.h"
 
 namespace ashlar::fuse {
 
 Node& NodeTable::add(InodePtr inode) {
+  if (has_lasting_ids_ && inode) {
+    const std::uint64_t lasting = short_gfid::of(inode->gfid());
+    const Node* other = find(lasting);
+    if (!other) return add_at(lasting, std::move(inode));
+    Log("fuse").warning(
+        "the file handle of <gfid:{}> will not last, because <gfid:{}> has the same nodeid; "
+        "replace one of them with a copy",
+        inode->gfid().text(), other->inode->gfid().text());
+  }
   std::uint64_t id;
   if (free_.empty()) {
     nodes_.emplace_back();
@@ -18,10 +29,14 @@ Node& NodeTable::add(InodePtr inode) {
 }
 
 Node& NodeTable::add_at(std::uint64_t id, InodePtr inode) {
-  auto& place = nodes_[id - 1] = std::make_unique<Node>();
+  auto& place = short_gfid::is_valid(id) ? lasting_[id] : nodes_[id - 1];
+  place = std::make_unique<Node>();
   place->id = id;
   // Nodeids are reused, but a pair of nodeid and generation never is.
-  place->generation = ++generation_;
+  if (!has_lasting_ids_)
+    place->generation = ++generation_;
+  else if (inode)  // the root has none yet, and keeps the kernel's generation 0
+    place->generation = short_gfid::generation_of(inode->gfid());
   place->inode = std::move(inode);
   ++count_;
   append(*place);
@@ -35,7 +50,7 @@ Node& NodeTable::count_lookup(Node& node) {
 }
 
 Node& NodeTable::restore(std::uint64_t id, InodePtr inode, bool is_root_alias) {
-  if (id > nodes_.size()) nodes_.resize(id);
+  if (id > nodes_.size() && !short_gfid::is_valid(id)) nodes_.resize(id);
   Node& node = add_at(id, std::move(inode));
   if (!node.inode) {
     node.kind = Node::Kind::aux_gfid_dir;
@@ -106,6 +121,18 @@ Node* NodeTable::find(const Gfid& gfid) const {
   return found == by_gfid_.end() ? nullptr : found->second;
 }
 
+Node* NodeTable::find_lasting(std::uint64_t id) const {
+  const auto found = lasting_.find(id);
+  return found == lasting_.end() ? nullptr : found->second.get();
+}
+
+Gfid NodeTable::gfid_of(std::uint64_t id) const {
+  if (const Node* node = find(id); node && node->inode) return node->inode->gfid();
+  if (forgotten_.empty()) return Gfid::null();
+  const Gfid& gfid = forgotten_[id % forgotten_.size()];
+  return short_gfid::of(gfid) == id ? gfid : Gfid::null();
+}
+
 void NodeTable::place(Node& node, std::uint64_t parent, std::string_view name) {
   if (node.inode && node.inode->is_dir() && (node.parent != parent || node.name != name)) {
     displace(node);
@@ -139,8 +166,15 @@ void NodeTable::forget(std::uint64_t id, std::uint64_t count) {
     by_gfid_.erase(node->inode->gfid());
   if (id == aux_dir_) aux_dir_ = 0;
   unlink(*node);
-  nodes_[id - 1].reset();
-  free_.push_back(id);
+  if (short_gfid::is_valid(id)) {
+    constexpr std::size_t forgotten_max = 65536;
+    forgotten_.resize(forgotten_max);
+    forgotten_[id % forgotten_max] = node->inode->gfid();
+    lasting_.erase(id);
+  } else {
+    nodes_[id - 1].reset();
+    free_.push_back(id);
+  }
   --count_;
 }
 
@@ -148,6 +182,7 @@ void NodeTable::clear() {
   by_gfid_.clear();
   directories_.clear();
   nodes_.clear();
+  lasting_.clear();
   free_.clear();
   count_ = 0;
   aux_dir_ = root_alias_ = 0;

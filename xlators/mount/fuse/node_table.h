@@ -68,6 +68,9 @@ class NodeTable {
  public:
   static constexpr std::uint64_t root_id = 1;
 
+  /// has_lasting_ids  nodeids and generations are computed from gfids, instead of being counted
+  explicit NodeTable(bool has_lasting_ids = false) : has_lasting_ids_(has_lasting_ids) {}
+
   /// Learns of each change to the references of the kernel.
   class Observer {
    public:
@@ -90,9 +93,11 @@ class NodeTable {
   Node& enter_root_alias();
   /// Returns null for an unknown nodeid.
   Node* find(std::uint64_t id) const {
-    return id == 0 || id > nodes_.size() ? nullptr : nodes_[id - 1].get();
+    return id == 0 || id > nodes_.size() ? find_lasting(id) : nodes_[id - 1].get();
   }
   Node* find(const Gfid& gfid) const;
+  /// Returns the gfid of a node, or of a lasting nodeid that was forgotten recently; else null.
+  Gfid gfid_of(std::uint64_t id) const;
   /// Records the parent and the name under which the kernel knows the node.
   void place(Node& node, std::uint64_t parent, std::string_view name);
   /// Returns the directory that the kernel knows under this name, or null.
@@ -117,9 +122,11 @@ class NodeTable {
   void for_each(Visit visit) const {
     for (const auto& node : nodes_)
       if (node) visit(*node);
+    for (const auto& [id, node] : lasting_) visit(*node);
   }
 
  private:
+  Node* find_lasting(std::uint64_t id) const;
   void displace(const Node& node);
   Node& add(InodePtr inode);
   Node& add_at(std::uint64_t id, InodePtr inode);
@@ -127,7 +134,12 @@ class NodeTable {
   void unlink(Node& node);
   void append(Node& node);
 
-  std::vector<std::unique_ptr<Node>> nodes_;
+  const bool has_lasting_ids_;
+  std::vector<std::unique_ptr<Node>> nodes_;  ///< Those with counted nodeids.
+  std::unordered_map<std::uint64_t, std::unique_ptr<Node>> lasting_;
+  /// By nodeid modulo the size. The kernel forgets a file that it knows only by its handle after
+  /// each use, and the next use should not search the bricks again.
+  std::vector<Gfid> forgotten_;
   std::vector<std::uint64_t> free_;
   std::unordered_map<Gfid, Node*, GfidHash> by_gfid_;
   /// Directories, by the parent's number and their name.

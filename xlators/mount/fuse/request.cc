@@ -201,13 +201,14 @@ Result<fuse_entry_param> Request::enter(const Iatt& stat, fuse_ino_t parent,
     return ashlar::fail(Errno::io, "fuse",
                         fmt::format("the attributes of {} have no gfid or no type", name));
   Node& node = bridge_.nodes_.enter(bridge_.inodes_->intern(stat));
-  if (node.id != NodeTable::root_id) bridge_.nodes_.place(node, parent, name);
+  if (node.id != NodeTable::root_id && parent != 0) bridge_.nodes_.place(node, parent, name);
   fuse_entry_param entry{};
   entry.ino = node.id;
   entry.generation = node.generation;
   entry.attr = bridge_.to_stat(stat, node.id == NodeTable::root_id);
   entry.attr_timeout = record_attributes(node, stat);
-  entry.entry_timeout = bridge_.cache_.grant_name(node, {parent, std::string(name)}, asked_);
+  if (parent != 0)
+    entry.entry_timeout = bridge_.cache_.grant_name(node, {parent, std::string(name)}, asked_);
   return entry;
 }
 

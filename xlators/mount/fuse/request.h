@@ -130,7 +130,9 @@ class Request {
     reply(request_);
   }
 
-  /// Fills an entry for the kernel and counts its lookup. errors  io: the attributes are not valid
+  /// Fills an entry for the kernel and counts its lookup. `parent` is 0 for an object that was
+  /// found by its file handle.
+  /// errors  io: the attributes are not valid
   Result<fuse_entry_param> enter(const Iatt& stat, fuse_ino_t parent, std::string_view name);
 
  private:

@@ -11,6 +11,7 @@
 
 #include "core/check.h"
 #include "xlators/mount/fuse/atime_flags.h"
+#include "xlators/mount/fuse/brick_search.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/handshake.h"
 #include "xlators/mount/fuse/meta/operations.h"
@@ -111,6 +112,7 @@ Result<Void> Bridge::open_session() {
 
 Result<Void> Bridge::mount(const std::string& mount_point) {
   TRY_VOID(check_mount_point(mount_point));
+  if (options_.nfs_export) TRY_VOID(check_bricks_complete_gfids(*graph_->graph));
   TRY_VOID(open_session());
   const int status =
       offload([&] { return fuse_session_mount(session_, mount_point.c_str()) == 0 ? 0 : errno; });
@@ -122,6 +124,8 @@ Result<Void> Bridge::mount(const std::string& mount_point) {
                             mount_point));
   }
   mount_point_ = mount_point;
+  // A file handle from another mount's .meta must not match an entry of this one.
+  if (options_.nfs_export) meta_.renumber(lane_.random());
   TRY_VOID(begin());
   std::string options = options_.mount_flags;
   const AtimeFlags flags = AtimeFlags::take_from(options);
@@ -240,11 +244,11 @@ void Bridge::on_init(fuse_conn_info& connection) {
   want(FUSE_CAP_AUTO_INVAL_DATA, options_.auto_invalidation);
   want(FUSE_CAP_EXPLICIT_INVAL_DATA, !options_.auto_invalidation);
   want(FUSE_CAP_WRITEBACK_CACHE, options_.kernel_writeback_cache);
+  want(FUSE_CAP_EXPORT_SUPPORT, options_.nfs_export);
   // A truncating open is sent as an open and a truncate, the order that cluster translators expect.
-  // Splicing through pipes costs more than a copy at these sizes. Nodeids do not outlive the mount,
-  // so NFS cannot use them as file handles.
+  // Splicing through pipes costs more than a copy at these sizes.
   want(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE |
-           FUSE_CAP_SPLICE_MOVE | FUSE_CAP_EXPORT_SUPPORT | FUSE_CAP_IOCTL_DIR,
+           FUSE_CAP_SPLICE_MOVE | FUSE_CAP_IOCTL_DIR,
        false);
   // With its write-back cache on, the kernel trusts its own times and sizes.
   drops_changed_pages_ =

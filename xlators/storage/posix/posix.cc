@@ -4,12 +4,14 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "protocol/brick/handle_walk.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/stray_objects.h"
+#include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
@@ -239,6 +241,26 @@ void Posix::add_fd_counts(const Dict& request, const Inode* inode, Dict& reply) 
     reply.set_uint(keys::open_active_fd_count, count);
 }
 
+namespace {
+
+/// Answers short_gfid::complete_ipc. Blocks.
+/// cost  reads two directories of .glusterfs
+Result<Ipc::Reply> complete_short_gfid(const Brick& brick, const Ipc& op) {
+  const auto wanted =
+      static_cast<std::uint64_t>(op.xdata.get_int(short_gfid::short_key).value_or(0));
+  if (!short_gfid::is_valid(wanted))
+    return fail(Errno::inval, brick.name(), "the request has no valid short gfid");
+  const std::uint32_t position = short_gfid::position_of(wanted);
+  HandleWalk walk(brick.path() + "/.glusterfs", position, position + 1);
+  TRY(const std::vector<Gfid> gfids, walk.next());
+  Ipc::Reply reply;
+  if (const auto found = std::ranges::find(gfids, wanted, &short_gfid::of); found != gfids.end())
+    reply.xdata.set_gfid(short_gfid::gfid_key, *found);
+  return reply;
+}
+
+}  // namespace
+
 Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_bitrot(call, op)) return *std::move(reply);
   if (auto reply = serve_recent(op)) return *std::move(reply);
@@ -247,6 +269,8 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == salvage::control_ipc) return serve_salvage(op);
   if (op.op == lag::probe_disk_ipc) return await_disk_progress();
+  if (op.op == short_gfid::complete_ipc)
+    return offload([&] { return complete_short_gfid(*brick_, op); });
   if (op.op == strays::set_aside_ipc) return set_stray_aside(call, op);
   if (lost_writes::is_query(op) || op.op == lost_writes::make_final_ipc)
     return serve_lost_writes(call, op);

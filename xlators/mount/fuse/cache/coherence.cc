@@ -8,7 +8,7 @@ namespace ashlar::fuse {
 
 bool Bridge::allows_cached_lookup() const {
   return options_.entry_timeout_s >= 1 && options_.attribute_timeout_s >= 1 &&
-         !cache_.are_locks_in_use();
+         !cache_.are_locks_in_use() && !options_.nfs_export;
 }
 
 /// Returns when the kernel has no page of the file that it read before the call. Suspends.

@@ -16,6 +16,7 @@ double KernelCache::grant_name(Node& node, EntryName name, Nanos asked) {
   const double timeout_s = options_.entry_timeout_s;
   if (timeout_s <= 0 || asked <= locked_at_ || node.pins > 0) return 0;
   if (!node.is_dir()) {
+    if (options_.nfs_export) return 0;  // the open cannot verify the name, see ops/open.cc
     // A revocation misses a reply that the kernel has received but not yet applied. The name of a
     // lock file must be right in spite of that, and a new file may be the next lock file.
     const bool is_new = !node.pages.is_stable(lane_.wall_time());

@@ -18,7 +18,8 @@ PathRetries::Retry* PathRetries::find(pid_t thread) {
 }
 
 void PathRetries::begin(pid_t thread) {
-  if (nursery_.is_closing()) return;
+  // The next request of an NFS server's thread is no retry, and may be that of another user.
+  if (nursery_.is_closing() || bridge_.options_.nfs_export) return;
   Retry& retry = retries_[thread];
   retry.until = bridge_.lane_.now() + retry_lifetime;
   retry.file_name = {};

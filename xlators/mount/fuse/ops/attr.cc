@@ -22,11 +22,13 @@ Result<Void> attributes_of_aux_dir(Request& request, const Node& node) {
 /// Answers for an object that was removed, unless it is a directory that is not open.
 ///
 /// The kernel also asks for a file's attributes to check permissions before an open. ESTALE would
-/// use up the one retry of that call, which the open itself needs (see PathRetries).
+/// use up the one retry of that call, which the open itself needs (see PathRetries). A file
+/// handle, however, must become stale.
 bool answer_for_removed(Request& request, fuse_ino_t id) {
   Bridge& bridge = request.bridge();
   const Node* node = bridge.nodes_.find(id);
-  if (!node || !node->stat.is_valid() || (node->is_dir() && node->open_handles == 0)) return false;
+  if (!node || !node->stat.is_valid()) return false;
+  if (node->open_handles == 0 && (node->is_dir() || request.options().nfs_export)) return false;
   if (!node->is_dir() && bridge.cache_.has_name(*node))
     bridge.invalidator_.entry_timeout(node->cached_name.parent, node->cached_name.name);
   request.attributes_of_removed(*node);

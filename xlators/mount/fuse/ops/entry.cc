@@ -7,6 +7,7 @@
 #include "protocol/lookup_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/mount/fuse/meta/operations.h"
+#include "xlators/mount/fuse/ops/export.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -68,6 +69,9 @@ Result<Void> lookup_meta(Request& request) {
 }
 
 Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
+  if (const std::string_view text = name;
+      request.options().nfs_export && (text == "." || text == ".."))
+    return lookup_for_file_handle(request, parent, text == "..");
   if (request.options().aux_gfid_mount) {
     const Node* directory = request.bridge().nodes_.find(parent);
     if (directory && directory->kind == Node::Kind::aux_gfid_dir)
@@ -143,7 +147,8 @@ Result<Create::Reply> create_or_open(Request& request, Create& op) {
   request.caller().rely_on_bricks();
   reply = request.send(op);
   // After ESTALE the kernel looks the name up again, and then checks the file with all it knows.
-  if (!reply && reply.error() == Errno::acces) return fail(Errno::stale);
+  if (!reply && reply.error() == Errno::acces && !request.options().nfs_export)
+    return fail(Errno::stale);
   return reply;
 }
 

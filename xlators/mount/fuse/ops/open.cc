@@ -6,6 +6,10 @@
 // size has changed, the open fails with ESTALE, which makes the kernel look the path up again and
 // repeat the call (see PathRetries). No other way can also make the kernel's size smaller, and
 // appends, sendfile(2) and page faults use it without asking.
+//
+// An NFS server opens by file handle, and passes ESTALE on to its client. With the option
+// nfs-export, an open therefore verifies only the file itself. The kernel caches no names of files
+// then, so an open by path has just looked up the name and the size.
 #include <fcntl.h>
 
 #include "protocol/content_keys.h"
@@ -47,16 +51,16 @@ Result<Lookup::Reply> verify_file(Graph& graph, Call call, const InodePtr& inode
 }
 
 /// Opens the file and checks that the kernel's view of it is current. Suspends.
-/// is_retry  the kernel will not try again, so only the file itself has to exist
+/// is_final  the kernel will not try again, so only the file itself has to exist
 /// content_serial  receives the file's content_keys::serial, if it has one
 /// errors    noent, stale: the kernel's view is out of date · those of the open
 /// cost      1 round trip, for the lookup and the open side by side
-Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_retry,
+Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_final,
                             std::uint64_t& content_serial) {
   Bridge& bridge = request.bridge();
   TRY(const InodePtr inode, request.inode(id));
   std::vector<Loc> names;
-  if (const Node* node = bridge.nodes_.find(id); node && !is_retry)
+  if (const Node* node = bridge.nodes_.find(id); node && !is_final)
     names = names_to_verify(request, *node, inode);
   Result<Lookup::Reply> found = fail(Errno::canceled);
   Nursery verifier;
@@ -78,7 +82,7 @@ Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_
   const bool is_resized = stat.size != node->stat.size && !bridge.options_.kernel_writeback_cache;
   const bool has_new_rights =
       stat.mode != node->stat.mode || stat.uid != node->stat.uid || stat.gid != node->stat.gid;
-  if ((is_resized || has_new_rights) && !is_retry) return fail(Errno::stale);
+  if ((is_resized || has_new_rights) && !is_final) return fail(Errno::stale);
   return std::move(opened->fd);
 }
 
@@ -97,9 +101,10 @@ Result<Void> open_file(Request& request, fuse_ino_t id, fuse_file_info* info) {
   info->fh = attempt.handle;
   std::uint64_t content_serial = 0;
   if (info->fh == 0) {
+    const bool is_final = attempt.was_refused || request.options().nfs_export;
     Result<FdPtr> fd = attempt.was_looked_up
                            ? open_unverified(request, id, flags)
-                           : open_verified(request, id, flags, attempt.was_refused, content_serial);
+                           : open_verified(request, id, flags, is_final, content_serial);
     if (is_gone(fd) && attempt.was_refused) {
       // A retry without a lookup opens no name, but a link in /proc/PID/fd. The bricks cannot open
       // a removed file again, so the new handle shares the descriptor of an existing one.

@@ -99,7 +99,7 @@ void Recorder::node_changed(const Node& node) {
                     .nlookup = node.nlookup,
                     .gfid = node.inode ? node.inode->gfid() : Gfid::null(),
                     .type = node.inode ? node.inode->type() : 0};
-  table_->store(place_of(places_.nodes, node.id), row);
+  table_->store(places_.nodes[node.id], row);
 }
 
 /// The kernel releases all handles before it forgets their node, so any that are left were leaked
@@ -111,7 +111,7 @@ void Recorder::node_forgotten(const Node& node) {
     });
   if (auto locks = places_.locks.extract(node.id))
     for (Place& place : locks.mapped()) table_->erase(place);
-  table_->erase(place_of(places_.nodes, node.id));
+  if (auto place = places_.nodes.extract(node.id)) table_->erase(place.mapped());
 }
 
 void Recorder::handle_changed(const Handle& handle) {

@@ -59,7 +59,8 @@ class Recorder final : public NodeTable::Observer {
   using Place = TableFile::Place;
   /// Where the records are in one table.
   struct Places {
-    std::vector<Place> nodes, handles;                            ///< By number.
+    std::unordered_map<std::uint64_t, Place> nodes;
+    std::vector<Place> handles;                                   ///< By number.
     std::unordered_map<std::uint64_t, std::vector<Place>> locks;  ///< By node.
   };
 

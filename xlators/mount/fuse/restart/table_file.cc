@@ -13,6 +13,7 @@
 #include "core/log.h"
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"
+#include "protocol/names/short_gfid.h"
 
 namespace ashlar::fuse {
 namespace {
@@ -30,11 +31,16 @@ Row row_at(std::string_view bytes) {
   return row;
 }
 
+bool is_in_range(const HandleRow& row) { return row.id <= row_id_max; }
+bool is_in_range(const NodeRow& row) {
+  return row.id <= row_id_max || (!row.gfid.is_null() && row.id == short_gfid::of(row.gfid));
+}
+
 template <class Row>
 bool have_valid_ids(const std::vector<Row>& rows) {
   std::set<std::uint64_t> seen;
   for (const Row& row : rows)
-    if (row.id == 0 || row.id > row_id_max || !seen.insert(row.id).second) return false;
+    if (row.id == 0 || !is_in_range(row) || !seen.insert(row.id).second) return false;
   return true;
 }
 
