@@ -78,19 +78,20 @@ void Upcalls::handle_event(const Event& event, CallbackThread& callbacks) {
   }
 }
 
-/// A brick reports changes only of objects that the client has recently asked it for, so a program
-/// with a cache of its own must not get its answers from another cache.
-void Upcalls::disable_delegations() {
-  if (has_disabled_delegations_.exchange(true)) return;
-  const Result<Void> done = instance_.serve([](Request& request) -> Result<Void> {
-    request.volume().set_option({.pattern = "*-delegations", .key = "mode", .value = "off"});
+/// A brick reports changes only of objects that the client has recently asked it for, so the cache
+/// of delegations must either send upcalls itself or be off.
+void Upcalls::set_delegation_option(std::atomic<bool>& is_set, const char* key, const char* value) {
+  if (is_set.exchange(true)) return;
+  const Result<Void> done = instance_.serve([&](Request& request) -> Result<Void> {
+    request.volume().set_option({.pattern = "*-delegations", .key = key, .value = value});
     return Void{};
   });
-  has_disabled_delegations_ = done.has_value();
+  is_set = done.has_value();
 }
 
 void Upcalls::listen(std::uint32_t events, glfs_upcall_cbk callback, void* data) {
-  if (events & GLFS_EVENT_INODE_INVALIDATE) disable_delegations();
+  if (events & GLFS_EVENT_INODE_INVALIDATE)
+    set_delegation_option(has_delegation_upcalls_, "upcalls", "on");
   std::lock_guard lock(mutex_);
   wanted_ |= events;
   callback_ = callback;
@@ -106,7 +107,8 @@ std::uint32_t Upcalls::ignore(std::uint32_t events) {
 }
 
 glfs_upcall* Upcalls::next() {
-  disable_delegations();
+  // The upcalls for a large cache would overflow the queue.
+  set_delegation_option(has_disabled_delegations_, "mode", "off");
   std::lock_guard lock(mutex_);
   is_polled_ = true;
   if (queue_.empty()) return nullptr;

@@ -36,10 +36,10 @@ class Upcalls {
   static constexpr std::size_t queue_max = 16384;
 
   glfs_upcall* make(const Event& event) const;
-  void disable_delegations();
+  void set_delegation_option(std::atomic<bool>& is_set, const char* key, const char* value);
 
   Instance& instance_;
-  std::atomic<bool> has_disabled_delegations_ = false;
+  std::atomic<bool> has_disabled_delegations_ = false, has_delegation_upcalls_ = false;
   std::mutex mutex_;
   std::uint32_t wanted_ = 0;
   glfs_upcall_cbk callback_ = nullptr;

@@ -185,8 +185,10 @@ Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
   Object* file = cache_.stable_object(gfid);
   if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max) return {};
   if (!file->content && file->stat.size > 0) {
-    if (!opens_.is_unopened(op.fd)) return {};
-    prefetcher_.file_read(file->parent);
+    // Samba tests for locks before it reads, which opens each file on the bricks.
+    const bool is_unopened = opens_.is_unopened(op.fd);
+    if (is_unopened || (op.offset == 0 && opens_.find(op.fd))) prefetcher_.file_read(file->parent);
+    if (!is_unopened) return {};
     fetcher_.fetch_content(gfid, {}, false);
   }
   file = current(gfid);

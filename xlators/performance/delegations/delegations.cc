@@ -65,6 +65,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
     std::string mode = "read";
     Size cache_size{.bytes = 128 << 20};
     std::string spare_bricks;
+    bool upcalls = false;
     static constexpr auto keys = std::tuple{
         key("mode", &Options::mode, "The delegations that the client asks for")
             .one_of("off|read|write"),
@@ -72,12 +73,13 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
             .range(1 << 20, 1e15),
         key("spare-bricks", &Options::spare_bricks,
             "For each set, COUNT:BRICK,BRICK,...; that many of its bricks may be down"),
+        key("upcalls", &Options::upcalls,
+            "Send an upcall for what leaves the cache, and ask for no write delegations"),
     };
   };
 
   ClientDelegations(Setup setup, const Options& options)
-      : EveryFopXlator<ClientDelegations>(std::move(setup)),
-        first_spare_bricks_(options.spare_bricks) {
+      : EveryFopXlator<ClientDelegations>(std::move(setup)), first_options_(options) {
     apply(options);
   }
 
@@ -109,7 +111,9 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
   }
 
   Result<Void> init() override {
-    if (children().size() > 1) return directories_.leases().set_spare_bricks(first_spare_bricks_);
+    directories_.set_sends_upcalls(first_options_.upcalls);
+    if (children().size() > 1)
+      return directories_.leases().set_spare_bricks(first_options_.spare_bricks);
     return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
   }
   void set_successor(Xlator* next) override { successor_.set(next); }
@@ -118,6 +122,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
     (void)changes_.drain(changes_.end());  // it fails only if it is canceled
   }
   void fini() override {
+    directories_.set_sends_upcalls(false);
     directories_.set_mode(Mode::off);
     catch_up();
     directories_.leases().end();
@@ -125,6 +130,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(const Options options, load_options<Options>(map, name()));
     TRY_VOID(directories_.leases().set_spare_bricks(options.spare_bricks));
+    directories_.set_sends_upcalls(options.upcalls);
     apply(options);
     return Void{};
   }
@@ -141,9 +147,9 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
  private:
   void apply(const Options& options) {
     cache_.set_capacity(options.cache_size.bytes);
-    directories_.set_mode(options.mode == "off"    ? Mode::off
-                          : options.mode == "read" ? Mode::read
-                                                   : Mode::write);
+    directories_.set_mode(options.mode == "off"                       ? Mode::off
+                          : options.mode == "read" || options.upcalls ? Mode::read
+                                                                      : Mode::write);
     directories_.trim();
   }
 
@@ -156,7 +162,7 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
   Result<Lookup::Reply> look_up(Call& call, Lookup& op);
   Result<Mkdir::Reply> make_directory(Call& call, const Mkdir& op, OwnChange& change);
 
-  const std::string first_spare_bricks_;
+  const Options first_options_;
   Cache cache_;
   Successor successor_{[this](Graph& next) {
     directories_.set_mode(Mode::off);
@@ -165,7 +171,10 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
   ChangeLog changes_{*this, nursery_, cache_.activity, successor_};
   Fetcher fetcher_{*this, cache_, changes_};
   DeferredOpens opens_{*this, nursery_, changes_};
-  Directories directories_{*this, nursery_, cache_, fetcher_, opens_, changes_};
+  Directories directories_{
+      *this, nursery_, cache_, fetcher_, opens_, changes_, [this](const Event& event) {
+        notify_parents(event);
+      }};
   LocalChanges local_changes_{*this, cache_, directories_, fetcher_, opens_, changes_};
   Prefetcher prefetcher_{lane(), nursery_, cache_, directories_, fetcher_};
   Answers answers_{*this, cache_, directories_, fetcher_, opens_, prefetcher_};

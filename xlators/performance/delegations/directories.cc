@@ -20,7 +20,8 @@ constexpr std::uint32_t misses_min = 8;
 }  // namespace
 
 Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& fetcher,
-                         DeferredOpens& opens, ChangeLog& changes)
+                         DeferredOpens& opens, ChangeLog& changes,
+                         std::function<void(const Event&)> send_upcall)
     : self_(self),
       nursery_(nursery),
       log_(self.name()),
@@ -28,6 +29,7 @@ Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& 
       fetcher_(fetcher),
       opens_(opens),
       changes_(changes),
+      send_upcall_(std::move(send_upcall)),
       leases_(self, nursery,
               {.recalled = [this](Id id, bool is_contended) { return recalled(id, is_contended); },
                .lost =
@@ -49,6 +51,25 @@ void Directories::forget_predicted_sizes() {
 
 void Directories::set_mode(Mode mode) {
   if (std::exchange(mode_, mode) != mode) drop_all();
+}
+
+/// A brick announces a recall only while the lease runs, so the client renews it even when idle.
+void Directories::set_sends_upcalls(bool sends_upcalls) {
+  sends_upcalls_ = sends_upcalls;
+  if (!sends_upcalls || std::exchange(has_renewal_timer_, true)) return;
+  nursery_.spawn([this] {
+    do {
+      if (sends_upcalls_ && cache_.oldest()) leases_.keep_alive();
+    } while (this_fiber::sleep_for(Nanos(lease_time) / 4) != Wake::canceled);
+  });
+}
+
+void Directories::send_upcalls(const Directory& directory) {
+  constexpr std::uint32_t forget = 0x100;  // as from a brick that no longer watches the object
+  if (!sends_upcalls_ || directory.state == Directory::State::requested) return;
+  send_upcall_(CacheInvalidation{.gfid = directory.gfid, .flags = forget});
+  for (const auto& [name, gfid] : directory.names)
+    send_upcall_(CacheInvalidation{.gfid = gfid, .flags = forget});
 }
 
 // --- When to ask --------------------------------------------------------------------------------
@@ -362,6 +383,7 @@ void Directories::drop(const Gfid& gfid) {
     if (const Directory* child = cache_.by_id(other);
         child && cache_.object(child->gfid)->parent == dropped)
       unprotected.push_back(child->gfid);
+  send_upcalls(*directory);
   cache_.remove_directory(*directory);
   idle_.notify_all();
   for (const Gfid& child : unprotected) drop(child);

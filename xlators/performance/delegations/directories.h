@@ -22,11 +22,15 @@ enum class Mode : std::uint8_t { off, read, write };
 class Directories {
  public:
   Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& fetcher, DeferredOpens& opens,
-              ChangeLog& changes);
+              ChangeLog& changes, std::function<void(const Event&)> send_upcall);
 
   Leases& leases() { return leases_; }
   Mode mode() const { return mode_; }
   void set_mode(Mode mode);
+  /// For a program that has a cache of its own. A brick reports the changes of an object only for
+  /// some time after a request for it, and it does not see the requests that a delegation answers.
+  /// So the end of a delegation invalidates all that it has covered.
+  void set_sends_upcalls(bool sends_upcalls);
 
   /// Acquires and lists the directory, unless that is done or was refused recently. Suspends.
   /// cost  that of the Fetcher's listing; 1 round trip more with bricks of an earlier release
@@ -105,6 +109,7 @@ class Directories {
   void set_idle(Id id);
   bool recalled(Id id, bool is_contended);
   void drop_expired();
+  void send_upcalls(const Directory& directory);
 
   Xlator& self_;
   Nursery& nursery_;
@@ -113,6 +118,7 @@ class Directories {
   Fetcher& fetcher_;
   DeferredOpens& opens_;
   ChangeLog& changes_;
+  const std::function<void(const Event&)> send_upcall_;
   Leases leases_;
   Mode mode_ = Mode::off;
   std::unordered_map<Gfid, History, GfidHash> histories_;
@@ -125,6 +131,7 @@ class Directories {
   std::set<Id> unconfirmed_;  ///< Logged directories that the bricks have not granted yet.
   Nanos last_mkdir_ = Nanos::min(), last_change_ = Nanos::min(), writing_until_ = Nanos::min();
   bool has_expiry_timer_ = false;
+  bool sends_upcalls_ = false, has_renewal_timer_ = false;
   Condition idle_;
   std::uint64_t grants_ = 0, refusals_ = 0, recalls_ = 0;
 };

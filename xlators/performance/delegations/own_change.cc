@@ -2,9 +2,10 @@
 #include "own_change.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "core/reached.h"
-#include "protocol/compound_steps.h"
+#include "known_xattrs.h"
 #include "protocol/fops/slow_clock.h"
 
 namespace ashlar::delegation {
@@ -19,13 +20,14 @@ bool may_become_xattr(std::string_view key) {
 
 /// A new mode changes the ACL, and a new owner or a write removes capabilities. Some xattrs are
 /// commands that choose another replica, so they may change the data.
-void OwnChange::forget(const Gfid& gfid, Part part) {
+void OwnChange::forget(const Gfid& gfid, Part part, bool is_acl_kept) {
   Object* object = cache_.object(gfid);
   if (!object) return;
   object->stat = {};
   object->has_links = false;
   if (part != Part::attributes) cache_.forget_content(*object);
-  if (part == Part::xattrs || object->xattr_listing || object->xattrs.contains(keys::acl_access) ||
+  if (part == Part::xattrs || object->xattr_listing ||
+      (!is_acl_kept && object->xattrs.contains(keys::acl_access)) ||
       object->xattrs.contains(keys::capability))
     cache_.forget_xattrs(*object);
 }
@@ -77,6 +79,30 @@ void OwnChange::attributes_set(const Iatt& stat) {
     cache_.set_stat(*object, stat);
 }
 
+void OwnChange::expect_xattrs(const Gfid& gfid, const Dict& values) {
+  const Object* file = cache_.stable_object(gfid);
+  if (!file) return;
+  expected_xattrs_ = xattrs_after_set(*file, values);
+  stat_before_ = file->stat;
+}
+
+/// The reply has one brick's attributes, which are not the file's on an arbiter, for a sharded file
+/// or during a migration. They count only if they were the file's before the change.
+void OwnChange::xattrs_set(const Dict& reply) {
+  const auto version = [](const Iatt& stat) {
+    return std::tie(stat.gfid, stat.mode, stat.size, stat.blocks, stat.mtime, stat.ctime);
+  };
+  const Iatt *before = reply.get_iatt(keys::prestat), *after = reply.get_iatt(keys::poststat);
+  if (!expected_xattrs_ || !before || !after || version(*before) != version(stat_before_)) return;
+  Object* file = cache_.object(before->gfid);
+  if (!file || file->covered_since >= began_ ||
+      !cache_.activity.is_alone(object_key(before->gfid), began_))
+    return;
+  reached("delegations: the xattrs after a change of xattrs are cached");
+  cache_.set_stat(*file, *after);
+  cache_.set_xattrs(*file, *expected_xattrs_);
+}
+
 /// A brick may change the attributes after the write: it runs an attached setattr, and it clears
 /// set-ID bits.
 void OwnChange::written(const Write& op, const Write::Reply& reply) {
@@ -111,10 +137,11 @@ void OwnChange::set_new_object(Object& object, const Loc& loc, const Dict& reque
     return std::ranges::any_of(request,
                                [&](const auto& key) { return is_of_kind(key.first.text()); });
   };
-  if (!parent || parent->xattr_state != Object::Xattrs::cached ||
-      parent->xattrs.contains(keys::acl_default) || requests(is_cached_xattr))
-    return;
-  Cache::set_no_xattrs(object, *parent);
+  if (!parent || parent->xattr_state != Object::Xattrs::cached || requests(is_cached_xattr)) return;
+  if (!parent->xattrs.contains(keys::acl_default))
+    Cache::set_no_xattrs(object, *parent);
+  else if (const std::optional<Dict> inherited = inherited_xattrs(*parent, stat))
+    cache_.set_xattrs(object, *inherited);
   if (requests(may_become_xattr)) object.uncached_xattrs = xattr_listing::Uncached::any;
 }
 

@@ -6,6 +6,7 @@
 #include "cache.h"
 #include "directories.h"
 #include "protocol/cluster/uncacheable.h"
+#include "protocol/compound_steps.h"
 
 namespace ashlar::delegation {
 
@@ -22,7 +23,9 @@ class OwnChange {
     if constexpr (std::same_as<F, Link>) touch_entry(op.from);
     if (effects.removed) touch_entry(*effects.removed);
     if (effects.added) touch_entry(*effects.added);
-    if (effects.object) forget(effects.object->gfid(), part_changed_by(effects));
+    if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+      if (effects.object && op.xdata.empty()) expect_xattrs(effects.object->gfid(), op.dict);
+    if (effects.object) forget(effects.object->gfid(), part_changed_by(effects), keeps_acl(op));
     began_ = cache_.activity.begin(touched_, Activity::Kind::direct);
   }
   ~OwnChange() { cache_.activity.end(touched_, Activity::Kind::direct); }
@@ -35,6 +38,8 @@ class OwnChange {
       if (reply && is_cacheable(reply->xdata)) attributes_set(reply->poststat);
     } else if constexpr (std::same_as<F, Write>) {
       if (reply && is_cacheable(reply->xdata)) written(op, *reply);
+    } else if constexpr (AnyOf<F, Setxattr, Fsetxattr>) {
+      if (reply && is_cacheable(reply->xdata)) xattrs_set(reply->xdata);
     } else if constexpr (std::same_as<F, Rename>) {
       reply ? renamed(op, *reply) : (failed(op.from, reply.error()), failed(op.to, reply.error()));
     } else if constexpr (std::same_as<F, Link>) {
@@ -59,7 +64,14 @@ class OwnChange {
     return effects.xattrs ? Part::xattrs : Part::data;
   }
 
-  void forget(const Gfid& gfid, Part part);
+  template <class F>
+  static bool keeps_acl(const F& op) {
+    if constexpr (AnyOf<F, Setattr, Fsetattr>) return (op.valid & setattr_valid::mode) == 0;
+    return std::same_as<F, Write> && !op.xdata.contains(compound_keys::then_setattr);
+  }
+
+  void forget(const Gfid& gfid, Part part, bool is_acl_kept = false);
+  void expect_xattrs(const Gfid& gfid, const Dict& values);
   void touch_entry(const Loc& loc);
   /// The directory if its names can be updated; otherwise drops it.
   Directory* changed_directory(const Loc& loc);
@@ -67,6 +79,7 @@ class OwnChange {
   void set_new_object(Object& object, const Loc& loc, const Dict& request, const Iatt& stat);
 
   void attributes_set(const Iatt& stat);
+  void xattrs_set(const Dict& reply);
   void written(const Write& op, const Write::Reply& reply);
   void added(const Loc& loc, const Iatt& stat, const Iatt& postparent);
   void created(const Loc& loc, const Dict& request, const Iatt& stat, const Iatt& postparent);
@@ -79,6 +92,9 @@ class OwnChange {
   Touched touched_;
   FileTime stamp_;  ///< Zero if the client does not stamp its changes.
   Tick began_ = 0;
+  /// Of a SETXATTR: the file's xattrs if it succeeds, and its cached attributes before it.
+  std::optional<Dict> expected_xattrs_;
+  Iatt stat_before_;
 };
 
 }  // namespace ashlar::delegation
