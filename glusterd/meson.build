@@ -119,6 +119,7 @@ install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwx
 install_subdir('console/web', install_dir: get_option('datadir') / 'ashlar' / 'console', strip_directory: true)
 install_data('../examples/monitoring/alerts.yml', '../examples/monitoring/grafana.json',
   install_dir: get_option('datadir') / 'ashlar' / 'monitoring')
+install_subdir('../examples/failover', install_dir: get_option('datadir') / 'ashlar')
 install_data('hooks/samba', install_dir: libexec_dir / 'hooks', install_mode: 'rwxr-xr-x')
 configure_file(input: 'hooks/mounts.in', output: 'mounts',
   configuration: {'SBIN_DIR': get_option('prefix') / get_option('sbindir'),
