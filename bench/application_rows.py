@@ -146,7 +146,7 @@ class Rates:
 
 
 @contextlib.contextmanager
-def _traced(link: Any, folder: str | None, title: str) -> Iterator[Callable[[str], None]]:
+def traced(link: Any, folder: str | None, title: str) -> Iterator[Callable[[str], None]]:
     """Lists the requests of the link's host in a file, and yields a function that adds a note to it."""
     if folder is None:
         yield lambda note: None
@@ -178,7 +178,7 @@ class RoundTrips:
         link = CountingClient(contender.server.sandbox, contender.server.product)
         for workload in installation.workloads:
             if (row := self.row_of[type(workload)]) in wanted:
-                with _traced(link, options.trace, f"{contender.name} {workload.name}") as note:
+                with traced(link, options.trace, f"{contender.name} {workload.name}") as note:
                     trial = _CountedTrial(installation.contender_of(workload), workload, link, note)
                     workload.run(trial)
                 yield row, trial.sample

@@ -7,18 +7,20 @@ import programs
 import recovery
 import rows
 from application_rows import RATES, ROUND_TRIPS
-from costs import (caching, checksums, clones, data_recovery, failing_bricks, kubernetes, lanes, many_clients,
-                   redundancy, response_times, restarts, rolling_reboot, sharing, volume_check)
+from costs import (caching, checksums, clones, data_recovery, failing_bricks, failover, kubernetes, lanes,
+                   many_clients, redundancy, response_times, restarts, rolling_reboot, sharing, volume_check)
+from export_rows import EXPORT_ROUND_TRIPS, EXPORTS
 from scale import heal, large_directory, pools, power_loss, rebalance, walks
 
 TREE = network_rows.TreeCommands()
 ONCE = [network_rows.RoundTrips(), counts.Counts(), growth.Growth(4), growth.Growth(11), rows.Memory()]
-LAST = [ROUND_TRIPS]  # these run once, after all rounds
+LAST = [ROUND_TRIPS, EXPORT_ROUND_TRIPS]  # these run once, after all rounds
 GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFiles(1), rows.SmallFiles(8),
-          rows.LargeFile(), programs.SourceTree(), RATES, *recovery.GROUPS, *ONCE, *LAST]
+          rows.LargeFile(), programs.SourceTree(), RATES, EXPORTS, *recovery.GROUPS, *ONCE, *LAST]
 # The groups of `tools/bench --costs`.
 COSTS = [experiment for topic in (checksums, data_recovery, sharing, redundancy, response_times, restarts, kubernetes,
-                                  clones, volume_check, many_clients, caching, failing_bricks, rolling_reboot, lanes)
+                                  clones, volume_check, many_clients, caching, failing_bricks, rolling_reboot, lanes,
+                                  failover)
          for experiment in topic.EXPERIMENTS]
 # The groups of `tools/bench --scale`.
 SCALE = [

@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 from application_rows import RATES, ROUND_TRIPS
+from export_rows import EXPORTS
 from groups import COSTS, GROUPS, SCALE, TREE
 
 _NOT_SPEED = ("per op", "RT/op", "share", "x", "%")  # units of rows that the geometric mean leaves out
@@ -95,7 +96,8 @@ def table(results):
             _times(results.ratio(row, "ashlar", "fuse")), f"{100 * spread:.0f}", *cpu,
         ])  # fmt: skip
     return "\n".join([*_aligned(lines), _summary(results), *_group_summaries(results, names, TREE, "on the tree"),
-                      *_group_summaries(results, names, RATES, "in applications")])
+                      *_group_summaries(results, names, RATES, "in applications"),
+                      *_group_summaries(results, names, EXPORTS, "through Samba and Ganesha")])
 
 
 def target_table(results, options):

@@ -1,5 +1,7 @@
 """Servers of the distribution that hand a mounted volume on: Samba, and NFS-Ganesha with its FSAL for local files."""
 
+import contextlib
+import itertools
 import os
 import shutil
 import signal
@@ -42,6 +44,19 @@ LOG {{ Default_Log_Level = EVENT; }}
 """
 
 
+def gluster_vfs(volume):
+    """The lines with which a share uses libgfapi."""
+    return "\n".join(("vfs objects = acl_xattr glusterfs", "kernel share modes = no", f"glusterfs:volume = {volume.name}",
+                      f"glusterfs:volfile_server = {volume.node.address}",
+                      f"glusterfs:logfile = {volume.node.logs}/gfapi.log"))
+
+
+def gluster_fsal(volume):
+    """The block with which an export uses libgfapi."""
+    return (f'FSAL {{ Name = GLUSTER; Hostname = "{volume.node.address}"; Volume = "{volume.name}"; '
+            f'glfs_log = "{volume.node.logs}/gfapi.log"; }}')
+
+
 class _Server:
     """A daemon on a node, in the foreground, with all its state in a folder of the sandbox.
 
@@ -49,11 +64,12 @@ class _Server:
     """
 
     program, package = "", ""
+    _numbers = itertools.count(1)
 
     def __init__(self, box, node, folder, more=None):
         if not shutil.which(self.program):
             raise Skipped(f"{self.package} is not installed: tools/install-deps --deep")
-        self.node, self.state = node, box.local(type(self).__name__.lower())
+        self.node, self.state = node, box.local(f"{type(self).__name__.lower()}{next(self._numbers)}")
         self.config = self.state / "config"
         self.config.write_text(self.text.format(state=self.state, folder=folder, more=more or self.default_lines))
         self.output = self.state / "output"
@@ -70,7 +86,8 @@ class _Server:
     def stop(self):
         pids = self.node.pids(self.program)
         for pid in pids:
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # it has ended with its client or its parent
+                os.kill(pid, signal.SIGKILL)
         wait_for(f"the end of {self.program}", lambda: not any(map(is_alive, pids)))
 
 
@@ -82,12 +99,14 @@ class Samba(_Server):
         return ["smbd", "--foreground", "--no-process-group", "-s", self.config]
 
     def answers(self):
-        return self.client("ls", check=False).returncode == 0
+        return self.client("pwd", check=False).returncode == 0
+
+    def client_command(self):
+        return ["smbclient", f"//{self.node.address}/share", "-N", "-s", self.config]
 
     def client(self, *commands, check=True):
         """Runs commands of smbclient in the share."""
-        return self.node.run(["smbclient", f"//{self.node.address}/share", "-N", "-s", self.config, "-c", "; ".join(commands)],
-                             check=check)  # fmt: skip
+        return self.node.run([*self.client_command(), "-c", "; ".join(commands)], check=check)
 
 
 class Ganesha(_Server):
@@ -104,4 +123,4 @@ class Ganesha(_Server):
         return f"nfs://{self.node.address}/share/{path}"
 
     def answers(self):
-        return self.node.run(["nfs-ls", self.url() + "?version=4"], check=False).returncode == 0
+        return "NFS SERVER INITIALIZED" in self.log()  # A listing would fill its caches.
