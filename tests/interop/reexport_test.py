@@ -2,10 +2,12 @@
 
 import os
 import sys
+import time
 from pathlib import Path
 
 from lib.case import alone, timeout
-from lib.reexport import Ganesha, Samba
+from lib.reexport import Ganesha, Samba, gluster_fsal
+from lib.shell import wait_for
 
 _PROGRAMS = Path(__file__).resolve().parents[1] / "e2e" / "programs"
 
@@ -42,7 +44,7 @@ def test_samba_serves_a_mount(box):
 @timeout(180)
 @alone
 def test_ganesha_serves_a_mount(box):
-    volume, mount = box.mounted_volume("acl")
+    volume, mount = box.mounted_volume("nfs-export")
     files = _files(box)
     (mount / "docs").mkdir()
     server = Ganesha(box, mount.node, mount.path)
@@ -59,4 +61,24 @@ def test_ganesha_serves_a_mount(box):
     assert sorted(os.listdir(mount / "docs")) == ["big", "renamed", "small"]
     mount.drop_caches()  # the kernel forgets what its handles led to
     assert server.node.run(["nfs-cat", server.url("docs/small")]).stdout == "small\n"
+    server.stop()
+
+
+@timeout(180)
+def test_ganesha_learns_of_changes_to_what_a_delegation_has_answered(box):
+    """The bricks send no upcalls here, and Ganesha's own cache does not expire."""
+    volume, mount = box.mounted_volume()
+    (mount / "docs").mkdir()
+    (mount / "docs/file").write_text("old")
+    server = Ganesha(box, mount.node, '"/"', f"Attr_Expiration_Time = 3600; {gluster_fsal(volume)}")
+
+    def sizes():
+        lines = server.node.run(["nfs-ls", server.url("docs?version=4")]).stdout.splitlines()
+        return {name: int(size) for *_, size, name in map(str.split, lines)}
+
+    assert sizes() == {"file": 3}
+    time.sleep(5)  # The lease of an idle client would have ended.
+    (mount / "docs/file").write_text("longer")
+    (mount / "docs/new").touch()
+    wait_for("the changes", lambda: sizes() == {"file": 6, "new": 0})
     server.stop()

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from lib.case import Skipped, timeout
-from lib.reexport import Ganesha, Samba
+from lib.reexport import Ganesha, Samba, gluster_fsal, gluster_vfs
 from lib.shell import run
 
 NFS_USER = Path(__file__).parent / "programs" / "nfs_user.py"
@@ -14,8 +14,8 @@ USER, LARGE = 1000, 1500
 NOBODY = 65534  # Samba's guest
 
 
-def volume_and_mount(box):
-    return box.mounted_volume("acl", (("features.cache-invalidation", "on"),), form=("replica", "3"), bricks=6)
+def volume_and_mount(box, options="acl"):
+    return box.mounted_volume(options, (("features.cache-invalidation", "on"),), form=("replica", "3"), bricks=6)
 
 
 def prepare(mount, user):
@@ -47,20 +47,17 @@ def start_ganesha(box, volume, mount, fsal, has_acls):
     acls = f"Disable_ACL = {str(not has_acls).lower()};"
     if fsal == "VFS":
         return Ganesha(box, mount.node, mount.path, acls + " FSAL { Name = VFS; }")
-    where = f'Hostname = "{volume.node.address}"; Volume = "{volume.name}"; glfs_log = "{box.scratch}/gfapi.log";'
-    return Ganesha(box, mount.node, '"/"', f"{acls} FSAL {{ Name = GLUSTER; {where} }}")
+    return Ganesha(box, mount.node, '"/"', f"{acls} {gluster_fsal(volume)}")
 
 
 def start_samba(box, volume, mount, module, folder=""):
     if module == "glusterfs_fuse":
         return Samba(box, mount.node, mount / folder, "vfs objects = acl_xattr glusterfs_fuse")
-    lines = ("vfs objects = acl_xattr glusterfs", "kernel share modes = no", f"glusterfs:volume = {volume.name}",
-             f"glusterfs:volfile_server = {volume.node.address}", f"glusterfs:logfile = {box.scratch}/gfapi.log")
-    return Samba(box, mount.node, f"/{folder}", "\n".join(lines))
+    return Samba(box, mount.node, f"/{folder}", gluster_vfs(volume))
 
 
 def work_through_ganesha(box, fsal, has_acls):
-    volume, mount = volume_and_mount(box)
+    volume, mount = volume_and_mount(box, "nfs-export")
     prepare(mount, USER)
     server = start_ganesha(box, volume, mount, fsal, has_acls)
     for version in (3, 4):
@@ -128,7 +125,7 @@ def unpack_compare_and_remove(box, node, mount, arguments):
 
 
 def kernel_nfs(box, fsal):
-    volume, mount = box.mounted_volume("acl", form=("replica", "3"), bricks=3)
+    volume, mount = box.mounted_volume("nfs-export", form=("replica", "3"), bricks=3)
     (mount / "home").mkdir()
     os.chown(mount / "home", USER, USER)
     server = start_ganesha(box, volume, mount, fsal, True)
