@@ -2,6 +2,7 @@
 
 import os
 import signal
+import subprocess
 
 from lib.case import timeout
 from lib.manual import SERVERS, USER, Site, steps
@@ -257,3 +258,17 @@ def test_heal_and_split_brain(box):
     split_pair(site, "echo text > notes", "mkdir notes")
     site.follow(HEAL, "A file on one brick and a directory on the other")
     do(site, "server1", "test -d /srv/disk1/pair/notes")
+
+
+@timeout(300)
+def test_images_on_a_mount(box):
+    site = quick_start(box)
+    site.follow("docs/guide/qemu.md", "Images on a mount")
+    do(site, "server2", "mkdir /mnt/data && mount -t glusterfs server1:/data /mnt/data")
+    qemu = "qemu-io -f qcow2 -t none /mnt/data/vm1.qcow2"
+    with site.nodes["client1"].start(qemu.split(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as first:
+        print("write -P 7 1G 1M", file=first.stdin, flush=True)
+        assert first.stdout.read(len("qemu-io>")) == "qemu-io>"
+        assert "Is another process using the image" in site.shell("server2", f"{qemu} -c 'write 0 4k'")[1]
+        assert "wrote 1048576/1048576" in first.communicate()[0]
+    do(site, "server2", f"{qemu} -c 'read -P 7 1G 1M'")

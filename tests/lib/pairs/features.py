@@ -10,8 +10,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from lib import (bitrot, classes, georep, locations, provisioner, quota, recycle, restarts, s3, snapshots, trees,
-                 volume_check)
+from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
+                 snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
 from lib.disks import FORMS
@@ -473,6 +473,31 @@ class WebConsole(Feature):
         self.console.act("unmute", code="brick-down", volume=site.volume.name)
 
 
+class LastingHandles(Feature):
+    """Each step has a new mount, which must ask the bricks for every handle."""
+
+    def _gateway(self, site):
+        return site.client.mount(site.node, site.volume.name, "nfs-export")
+
+    def prove(self, site):
+        mount = self._gateway(site)
+        (mount / "exported/below").mkdir(parents=True)
+        self._directory, self._files = file_handles.handle_of(mount / "exported/below"), {}
+        for name in "abcdef":
+            (mount / "exported" / name).write_text(name)
+            workload.sync(mount / "exported" / name)
+            self._files[name] = file_handles.handle_of(mount / "exported" / name)
+        mount.unmount()
+        self.check(site)
+
+    def check(self, site):
+        mount = self._gateway(site)
+        for name, handle in self._files.items():
+            assert file_handles.read(mount, handle) == name.encode()
+        assert file_handles.path_of(mount, self._directory) == "exported/below"
+        mount.unmount()
+
+
 # The test calls the features in this order. A restart resets the counters that the earlier ones read.
 FEATURES = {
     "quota": Quota,
@@ -493,4 +518,5 @@ FEATURES = {
     "check": VolumeCheck,
     "classes": StorageClasses,
     "console": WebConsole,
+    "handles": LastingHandles,
 }
