@@ -26,6 +26,7 @@
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
@@ -96,8 +97,8 @@ inline constexpr auto table = [] {
       {mapped_writes::hold_ipc, "hold lock delegation", own_process},
       {mapped_writes::release_ipc, "release lock delegation", own_process},
       {name_votes::hello_ipc, "begin name session", any_client},
-      {name_votes::propose_ipc, "propose outcome", any_client},
-      {name_votes::notify_ipc, "report outcomes", any_client},
+      {name_votes::propose_ipc, "propose outcome", writing_client},
+      {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
@@ -108,6 +109,7 @@ inline constexpr auto table = [] {
       {s3::status_ipc, "gateway status", own_process},
       {salvage::control_ipc, "control salvage", own_process},
       {seal::set_ipc, "seal brick", trusted_client},
+      {short_gfid::complete_ipc, "complete gfid", any_client},
       {strays::set_aside_ipc, "set stray aside", writing_client},  // every client heals names
       {thin_arbiter_report::ipc, "report thin arbiter", any_client},
       {unsynced::query_ipc, "query unsynced changes", own_process},

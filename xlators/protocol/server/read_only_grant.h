@@ -90,6 +90,7 @@ bool reduce_to_read(F& op) {
 template <class F>
 Errno confine_to_reading(Call& call, F& op) {
   if (call.pid < 0) call.pid = 0;
+  op.xdata.erase(name_votes::decided_key);
   // With this pid, the brick does not take an abandoned lock for an interrupted change.
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>) call.pid = pids::heal_info;
   call.time_flags &= caller_flags::all | delegation::tracked_flag;  // drops the times to set
