@@ -4,8 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "protocol/brick/held_files.h"
 #include "protocol/brick/handle_walk.h"
+#include "protocol/brick/held_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"

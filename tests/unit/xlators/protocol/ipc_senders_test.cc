@@ -56,7 +56,7 @@ class IpcSendersTest : public PairTest {
                                "probe receiver",      "begin replication",  "save progress",
                                "query lost writes",   "make loss final",    "set stray aside",
                                "report thin arbiter", "begin name session", "propose outcome",
-                               "report outcomes",     "list name records", "complete gfid"};
+                               "report outcomes",     "list name records",  "complete gfid"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes"});
   std::set<std::uint32_t> arrived;
