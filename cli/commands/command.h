@@ -28,6 +28,9 @@ struct Output {
   int exit_code = 0;
   /// Takes the place of `out`. The session prints it as JSON with --json, and otherwise as XML.
   std::optional<Element> document = std::nullopt;
+  /// For output that cannot be requested again: the command fails with this advice if standard
+  /// output cannot be written.
+  std::string advice_if_lost = {};
 };
 
 /// Why a command line leads to no request.

@@ -2,8 +2,11 @@
 #include "cli/shell/console.h"
 
 #include <editline/readline.h>
+#include <fcntl.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 
@@ -26,13 +29,28 @@ std::optional<std::string> read_plain_line() {
 
 }  // namespace
 
-StandardConsole::StandardConsole() : is_terminal_(isatty(STDIN_FILENO) == 1) {}
+StandardConsole::StandardConsole() : is_terminal_(isatty(STDIN_FILENO) == 1) {
+  // Otherwise, the log would take the number of a closed stream, and receive its text.
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    if (::fcntl(stream, F_GETFD) < 0 && ::open("/dev/null", O_RDONLY) < 0) std::perror("/dev/null");
+}
 
 bool StandardConsole::shows_on_terminal() const { return isatty(STDOUT_FILENO) == 1; }
 
 void StandardConsole::out(std::string_view text) {
   std::fwrite(text.data(), 1, text.size(), stdout);
   std::fflush(stdout);
+}
+
+std::error_code StandardConsole::out_checked(std::string_view text) {
+  const auto handler = std::signal(SIGPIPE, SIG_IGN);
+  // A network filesystem may report a failed write only at the sync, which pipes do not support.
+  const bool is_written = std::fwrite(text.data(), 1, text.size(), stdout) == text.size() &&
+                          std::fflush(stdout) == 0 &&
+                          (::fsync(STDOUT_FILENO) == 0 || errno == EINVAL);
+  const std::error_code error(is_written ? 0 : errno, std::generic_category());
+  std::signal(SIGPIPE, handler);
+  return error;
 }
 
 void StandardConsole::err(std::string_view text) {

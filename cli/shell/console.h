@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 namespace ashlar::cli {
 
@@ -12,6 +13,11 @@ class Console {
  public:
   virtual ~Console() = default;
   virtual void out(std::string_view text) = 0;
+  /// As `out`, but returns the error if the text was not written completely.
+  virtual std::error_code out_checked(std::string_view text) {
+    out(text);
+    return {};
+  }
   virtual void err(std::string_view text) = 0;
   /// Shows `prompt` on standard output and reads one line without its newline.
   /// Returns nullopt at the end of input.
@@ -25,6 +31,7 @@ class StandardConsole final : public Console {
  public:
   StandardConsole();
   void out(std::string_view text) override;
+  std::error_code out_checked(std::string_view text) override;
   void err(std::string_view text) override;
   std::optional<std::string> ask(std::string_view prompt) override;
   bool shows_on_terminal() const override;

@@ -126,9 +126,17 @@ Refusal Session::no_answer(const Error& error) {
 }
 
 int Session::print(const Output& output) {
+  std::string out;
   if (output.document)
-    console_.out(options_.json ? json_text(*output.document) : xml_text(*output.document));
-  if (!output.out.empty()) console_.out(output.out);
+    out = options_.json ? json_text(*output.document) : xml_text(*output.document);
+  out += output.out;
+  if (output.advice_if_lost.empty()) {
+    if (!out.empty()) console_.out(out);
+  } else if (const std::error_code error = console_.out_checked(out)) {
+    console_.err(fmt::format("Cannot write to standard output: {}. {}\n", error.message(),
+                             output.advice_if_lost));
+    return 1;
+  }
   if (!output.err.empty()) console_.err(output.err);
   return output.exit_code;
 }

@@ -34,8 +34,8 @@ std::set<std::string> unconfirmed_in(AccessSurvey survey) {
 Json confirmed_reply(Services& services, const std::string& volume = "") {
   const auto missing = unconfirmed_in(await_access(services, &AccessSurvey::late, volume));
   if (missing.empty()) return Json::object();
-  return {{"warning", fmt::format("the change is not yet in force on {}. A node enforces it once "
-                                  "its glusterd has rejoined the pool",
+  return {{"warning", fmt::format("the change is not yet in force on {}. A brick enforces it once "
+                                  "it responds and its glusterd is connected to the pool",
                                   fmt::join(missing, ", "))}};
 }
 
@@ -48,7 +48,8 @@ Outcome<Void> check_nobody_loses_access(const AccessSurvey& survey) {
   if (survey.strangers.empty()) return Void{};
   return refuse(fmt::format(
       "these clients have no credential, and would lose access:\n  {}\nGive each one from 'gluster "
-      "volume authorize' and restart it, or use 'gluster pool secure force'",
+      "volume authorize' and restart it. On a node, root can mount from localhost instead. "
+      "'gluster pool secure force' disconnects these clients, which lose their locks",
       fmt::join(survey.strangers, "\n  ")));
 }
 

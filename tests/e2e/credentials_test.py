@@ -181,9 +181,15 @@ def test_commands_check_their_input(box):
                          ("grants none", "does not exist")):
         assert cause in refusal(gluster, "volume", *words.split()), words
     assert grants(volume) == [] and not (volume.node.state / "pool/credential.pem").exists()
+    for ending, cause in ((">/dev/full", "No space"), ("--json >/dev/full", "No space"), (">&-", "Bad file")):
+        error = refusal(volume.node.run, ["sh", "-c", f"gluster volume authorize vol lost expires 1w {ending}"])
+        assert cause in error and "credential is lost" in error, error
+        volume.node.run(["sh", "-c", error.split("'")[1]])
+        assert grants(volume) == []
     path = box.scratch / "web.pem"
     assert "pool secure" in volume.node.run(["sh", "-c", f"gluster volume authorize vol web > {path}"]).stderr
     assert path.stat().st_mode & 0o777 == 0o600
+    assert grants(volume)[0]["key"] in path.read_text().splitlines()[0]
     made = json.loads(gluster("volume", "authorize", "vol", "app", "read-only", "--json").stdout)["volAuthorize"]
     assert "PRIVATE KEY" in made.pop("credential") and made == grants(volume)[1] and made["readOnly"]
     assert "volume audit" in refusal(gluster, "volume", "au")
@@ -191,7 +197,10 @@ def test_commands_check_their_input(box):
     mount = client.mount(volume.node, volume.name)
     status = json.loads(gluster("pool", "secure", "status", "--json").stdout)["poolSecure"]
     assert not status["secured"] and [client.name in one for one in status["client"]] == [True]
+    error = refusal(gluster, "pool", "secure")
+    assert "mount from localhost" in error and "lose their locks" in error
     gluster("pool", "secure", "force")
+    assert "not confirmed" in refusal(volume.node.run, ["sh", "-c", "gluster pool secure off </dev/null"])
     wait_for("the refusal", lambda: "credential is missing" in mount.log())
     assert "cannot enforce" in refusal(gluster, "system::", "export-classic", box.scratch / "export")
     assert "RDMA" in refusal(gluster, "volume", "create", "fast", "transport", "rdma",
@@ -199,12 +208,34 @@ def test_commands_check_their_input(box):
     volume.node.kill_glusterd()
     volume.node.start_glusterd()
     assert "credential is missing" in refusal(client.mount, volume.node, volume.name)
-    gluster("pool", "secure", "off")
+    assert gluster("pool", "secure", "off").stdout == "pool secure off: success\n"
     volume.wait_for_bricks(mount, 1)
     mount.unmount()
     volume.stop()
     gluster("volume", "delete", "vol")
     assert "has been revoked" in refusal(mount_with, client, Volume.create(volume.node), path)
+    install(volume.node, path, "vol")
+    assert "has been revoked" in refusal(volume.node.mount, volume.node, "vol"), "it applies to root on a node too"
+
+
+@timeout(300)
+def test_a_pool_is_not_secured_during_a_rebalance(box):
+    node = box.node()
+    # The bricks delay each sync, so the rebalance lasts until it is stopped.
+    volume = Volume.create(node, options=(
+        ("cluster.rebal-throttle", "lazy"), ("debug.delay-gen", "posix"), ("delay-gen.enable", "fsync"),
+        ("delay-gen.delay-percentage", "100"), ("delay-gen.delay-duration", "2000000")))
+    mount = node.mount(node, "vol")
+    for number in range(100):
+        (mount / str(number)).write_text("text")
+    mount.unmount()
+    node.gluster("volume", "add-brick", "vol", volume.brick_name() + "2", "force")
+    node.gluster("volume", "rebalance", "vol", "start", "force")
+    for words in ((), ("force",)):
+        assert "are being migrated" in refusal(node.gluster, "pool", "secure", *words)
+    assert "is open" in node.gluster("pool", "secure", "status").stdout
+    node.gluster("volume", "rebalance", "vol", "stop")
+    wait_for("the end of the rebalance", lambda: node.gluster("pool", "secure", check=False).returncode == 0)
 
 
 @timeout(300)

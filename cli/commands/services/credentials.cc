@@ -28,7 +28,8 @@ Parsed parse_pool_secure(Session& session, Args args) {
   if (args[0] == "status") return request(op::pool_secure_status);
   if (args[0] != "off") return std::unexpected(Refusal::usage());
   if (!session.confirm("Clients will no longer need a credential. Do you want to continue?"))
-    return std::unexpected(Refusal::declined());
+    return std::unexpected(
+        Refusal::failure("pool secure off: failed: not confirmed; answer y, or use --mode=script"));
   return request(op::pool_secure_off);
 }
 
@@ -95,6 +96,8 @@ Output show_access_change(const Exchange& exchange, std::string_view command) {
 }
 
 Output show_pool_secure(const Exchange& exchange) {
+  if (exchange.request.op == op::pool_secure_off)
+    return show_access_change(exchange, "pool secure off");
   if (exchange.failed() || exchange.request.op != op::pool_secure_status)
     return show_access_change(exchange, "pool secure");
   const Json& data = exchange.reply.data;
@@ -134,10 +137,14 @@ Output show_authorize(const Exchange& exchange) {
   if (exchange.failed()) return show_access_change(exchange, "volume authorize");
   const std::string& credential = text(exchange.reply.data, "credential");
   Element body("volAuthorize");
-  describe_grant(body, object(exchange.reply.data, "grant"));
+  const Json& grant = object(exchange.reply.data, "grant");
+  describe_grant(body, grant);
   body.add("credential", credential);
   Output output = with_access_notes(
       exchange, exchange.xml ? document(exchange.reply, std::move(body)) : success(credential));
+  output.advice_if_lost = fmt::format(
+      "The credential is lost; remove its grant with 'gluster volume revoke {} {} key {}'.",
+      text(exchange.request.args, "volname"), text(grant, "name"), text(grant, "key"));
   if (!make_output_private())
     output.err += "Warning: cannot change the mode of the output file; keep it from other users.\n";
   return output;
