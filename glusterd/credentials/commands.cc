@@ -53,6 +53,15 @@ Outcome<Void> check_nobody_loses_access(const AccessSurvey& survey) {
       fmt::join(survey.strangers, "\n  ")));
 }
 
+/// A survey misses a task whose processes have yet to connect to the bricks. Suspends.
+std::set<std::string> volumes_with_rebalance_task(Services& services) {
+  std::set<std::string> names;
+  for (const auto& [name, record] : services.cluster.state().volumes) names.insert(name);
+  for (const std::string& name : names) services.rebalances.refresh(name);
+  std::erase_if(names, [&](const auto& name) { return !services.rebalances.is_running(name); });
+  return names;
+}
+
 /// Each step waits for the last one, so that the pool's own processes never lose a brick.
 Outcome<Json> secure_pool(Services& services, const Fields& fields) {
   using enum admission::Mode;
@@ -62,6 +71,7 @@ Outcome<Json> secure_pool(Services& services, const Fields& fields) {
   TRY_VOID(services.cluster.preview(SetAccessMode{before, closing}));
   TRY_VOID(ensure_authority(services));
   AccessSurvey survey = await_access(services, &AccessSurvey::late);
+  survey.rebalanced.merge(volumes_with_rebalance_task(services));
   if (!survey.rebalanced.empty())
     return refuse(fmt::format("files of volume {} are being migrated; wait until that has ended, "
                               "or stop it",
