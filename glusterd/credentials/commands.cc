@@ -34,8 +34,8 @@ std::set<std::string> unconfirmed_in(AccessSurvey survey) {
 Json confirmed_reply(Services& services, const std::string& volume = "") {
   const auto missing = unconfirmed_in(await_access(services, &AccessSurvey::late, volume));
   if (missing.empty()) return Json::object();
-  return {{"warning", fmt::format("the change is not yet in force on {}. A node enforces it once "
-                                  "its glusterd has rejoined the pool",
+  return {{"warning", fmt::format("the change is not yet in force on {}. A brick enforces it once "
+                                  "it responds and its glusterd is connected to the pool",
                                   fmt::join(missing, ", "))}};
 }
 
@@ -48,8 +48,18 @@ Outcome<Void> check_nobody_loses_access(const AccessSurvey& survey) {
   if (survey.strangers.empty()) return Void{};
   return refuse(fmt::format(
       "these clients have no credential, and would lose access:\n  {}\nGive each one from 'gluster "
-      "volume authorize' and restart it, or use 'gluster pool secure force'",
+      "volume authorize' and restart it. On a node, root can mount from localhost instead. "
+      "'gluster pool secure force' disconnects these clients, which lose their locks",
       fmt::join(survey.strangers, "\n  ")));
+}
+
+/// A survey misses a task whose processes have yet to connect to the bricks. Suspends.
+std::set<std::string> volumes_with_rebalance_task(Services& services) {
+  std::set<std::string> names;
+  for (const auto& [name, record] : services.cluster.state().volumes) names.insert(name);
+  for (const std::string& name : names) services.rebalances.refresh(name);
+  std::erase_if(names, [&](const auto& name) { return !services.rebalances.is_running(name); });
+  return names;
 }
 
 /// Each step waits for the last one, so that the pool's own processes never lose a brick.
@@ -61,6 +71,7 @@ Outcome<Json> secure_pool(Services& services, const Fields& fields) {
   TRY_VOID(services.cluster.preview(SetAccessMode{before, closing}));
   TRY_VOID(ensure_authority(services));
   AccessSurvey survey = await_access(services, &AccessSurvey::late);
+  survey.rebalanced.merge(volumes_with_rebalance_task(services));
   if (!survey.rebalanced.empty())
     return refuse(fmt::format("files of volume {} are being migrated; wait until that has ended, "
                               "or stop it",
