@@ -5,6 +5,7 @@ import sys
 import time
 from pathlib import Path
 
+from lib import rebalance
 from lib.case import alone, timeout
 from lib.reexport import Ganesha, Samba, gluster_fsal
 from lib.shell import wait_for
@@ -64,6 +65,11 @@ def test_ganesha_serves_a_mount(box):
     server.stop()
 
 
+def _sizes(server):
+    lines = server.node.run(["nfs-ls", server.url("docs?version=4")]).stdout.splitlines()
+    return {name: int(size) for *_, size, name in map(str.split, lines)}
+
+
 @timeout(180)
 def test_ganesha_learns_of_changes_to_what_a_delegation_has_answered(box):
     """The bricks send no upcalls here, and Ganesha's own cache does not expire."""
@@ -71,14 +77,25 @@ def test_ganesha_learns_of_changes_to_what_a_delegation_has_answered(box):
     (mount / "docs").mkdir()
     (mount / "docs/file").write_text("old")
     server = Ganesha(box, mount.node, '"/"', f"Attr_Expiration_Time = 3600; {gluster_fsal(volume)}")
-
-    def sizes():
-        lines = server.node.run(["nfs-ls", server.url("docs?version=4")]).stdout.splitlines()
-        return {name: int(size) for *_, size, name in map(str.split, lines)}
-
-    assert sizes() == {"file": 3}
+    assert _sizes(server) == {"file": 3}
     time.sleep(5)  # The lease of an idle client would have ended.
     (mount / "docs/file").write_text("longer")
     (mount / "docs/new").touch()
-    wait_for("the changes", lambda: sizes() == {"file": 6, "new": 0})
+    wait_for("the changes", lambda: _sizes(server) == {"file": 6, "new": 0})
+    server.stop()
+
+
+@timeout(180)
+def test_ganesha_learns_of_changes_after_a_graph_switch(box):
+    volume, mount = box.mounted_volume("", (("features.cache-invalidation", "on"),))
+    (mount / "docs").mkdir()
+    (mount / "docs/file").write_text("old")
+    server = Ganesha(box, mount.node, '"/"', f"Attr_Expiration_Time = 3600; {gluster_fsal(volume)}")
+    assert _sizes(server) == {"file": 3}
+    rebalance.add_brick(volume)
+    log = Path(volume.node.logs) / "gfapi.log"
+    wait_for("Ganesha's graph switch", lambda: "switched to graph" in log.read_text())
+    (mount / "docs/file").write_text("longer")
+    (mount / "docs/new").touch()
+    wait_for("the changes", lambda: _sizes(server) == {"file": 6, "new": 0})
     server.stop()

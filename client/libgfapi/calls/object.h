@@ -8,9 +8,10 @@
 /// destroy it.
 struct glfs_object {
   ashlar::Gfid gfid;
-  std::uint32_t type = 0;  ///< S_IF… bits; 0 if unknown.
+  std::uint32_t type = 0;      ///< S_IF… bits; 0 if unknown.
+  const glfs_t* fs = nullptr;  ///< Only compared, because a handle can outlive its instance.
 
-  static glfs_object of(const ashlar::Iatt& stat) {
-    return {.gfid = stat.gfid, .type = stat.type()};
+  static glfs_object of(const glfs_t* instance, const ashlar::Iatt& stat) {
+    return {.gfid = stat.gfid, .type = stat.type(), .fs = instance};
   }
 };

@@ -10,6 +10,7 @@
 #include "client/libgfapi/calls/names.h"
 #include "client/libgfapi/calls/opening.h"
 #include "client/libgfapi/calls/xattrs.h"
+#include "client/libgfapi/instance/held_objects.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/mount/front/posix_forms.h"
 
@@ -24,14 +25,12 @@ namespace {
 
 using Last = Request::Last;
 
-glfs_object* new_object(const glfs_object& object) { return new glfs_object(object); }
-
 /// Returns a new handle that the program owns, and fills `stat`. On failure, sets errno and returns
 /// null.
 glfs_object* return_object(glfs_t* fs, const Result<Iatt>& found, struct stat* stat) {
   if (!found) return failed(found.error()), nullptr;
   if (stat) *stat = stat_for_caller(fs->volume_name(), *found);
-  return new_object(glfs_object::of(*found));
+  return new_object(glfs_object::of(fs, *found));
 }
 
 Gfid directory_of(const glfs_object* parent) { return parent ? parent->gfid : Gfid::root(); }
@@ -148,7 +147,7 @@ glfs_object_t* glfs_h_creat(glfs_t* fs, glfs_object_t* parent, const char* path,
   glfs_fd_t* file = nullptr;
   glfs_object_t* object = glfs_h_creat_open(fs, parent, path, flags, mode, sb, &file);
   if (object && close_file(file) != 0) {
-    delete object;
+    delete_object(object);
     return nullptr;
   }
   return object;
@@ -387,7 +386,7 @@ int glfs_xreaddirplus_r(glfs_fd_t* fd, uint32_t flags, glfs_xreaddirp_stat_t** x
   found->flags =
       flags & (is_dot ? GFAPI_XREADDIRP_STAT : GFAPI_XREADDIRP_STAT | GFAPI_XREADDIRP_HANDLE);
   found->stat = stat_for_caller(directory->instance->volume_name(), stat);
-  found->object = glfs_object::of(stat);
+  found->object = glfs_object::of(static_cast<glfs_t*>(directory->instance), stat);
   return static_cast<int>(found->flags);
 }
 

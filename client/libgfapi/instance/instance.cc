@@ -155,9 +155,12 @@ Result<std::unique_ptr<Session>> Instance::begin_session() {
     const auto listener = [this, callbacks = &session->callbacks](const Event& event) {
       upcalls_->handle_event(event, *callbacks);
     };
+    const auto on_switch = [this, callbacks = &session->callbacks](Graph& old) {
+      upcalls_->invalidate_all(old, *callbacks);
+    };
     session->volume =
         std::make_unique<Volume>(session->thread.lane(), arguments_, servers_, client_pid_,
-                                 listener, [this] { return statedump_directory(); });
+                                 listener, on_switch, [this] { return statedump_directory(); });
     return session->volume->bring_up();
   });
   if (up) return session;

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "client/libgfapi/abi/memory.h"
+#include "client/libgfapi/instance/held_objects.h"
 #include "client/libgfapi/instance/instance.h"
 #include "xlators/mount/front/posix_forms.h"
 
@@ -52,17 +53,19 @@ glfs_upcall* Upcalls::make(const Event& event) const {
   auto* upcall = make_freeable<glfs_upcall>(static_cast<glfs_t*>(&instance_));
   if (const auto* changed = std::get_if<CacheInvalidation>(&event)) {
     upcall->reason = GLFS_UPCALL_INODE_INVALIDATE;
-    upcall->inode = {.object = {.gfid = changed->gfid, .type = changed->stat.type()},
-                     .parent = glfs_object::of(changed->parent_stat),
-                     .old_parent = glfs_object::of(changed->oldparent_stat),
-                     .stat = front::to_stat(changed->stat),
-                     .parent_stat = front::to_stat(changed->parent_stat),
-                     .old_parent_stat = front::to_stat(changed->oldparent_stat),
-                     .flags = changed->flags,
-                     .expire_s = changed->expire_time_s};
+    upcall->inode = {
+        .object = {.gfid = changed->gfid, .type = changed->stat.type(), .fs = upcall->fs},
+        .parent = glfs_object::of(upcall->fs, changed->parent_stat),
+        .old_parent = glfs_object::of(upcall->fs, changed->oldparent_stat),
+        .stat = front::to_stat(changed->stat),
+        .parent_stat = front::to_stat(changed->parent_stat),
+        .old_parent_stat = front::to_stat(changed->oldparent_stat),
+        .flags = changed->flags,
+        .expire_s = changed->expire_time_s};
   } else if (const auto* recalled = std::get_if<RecallLease>(&event)) {
     upcall->reason = GLFS_UPCALL_RECALL_LEASE;
-    upcall->lease = {.object = {.gfid = recalled->gfid}, .type = recalled->lease_type};
+    upcall->lease = {.object = {.gfid = recalled->gfid, .fs = upcall->fs},
+                     .type = recalled->lease_type};
   }
   return upcall;
 }
@@ -76,6 +79,14 @@ void Upcalls::handle_event(const Event& event, CallbackThread& callbacks) {
   } else if (is_polled_ && kind != 0 && queue_.size() < queue_max) {
     queue_.push_back(make(event));
   }
+}
+
+void Upcalls::invalidate_all(Graph& old, CallbackThread& callbacks) {
+  constexpr std::uint32_t forget = 0x100;  // as from a brick that no longer watches the object
+  std::set<Gfid> known = held_objects(static_cast<glfs_t*>(&instance_));
+  old.inodes().for_each([&](const Inode& inode) { known.insert(inode.gfid()); });
+  for (const Gfid& gfid : known)
+    handle_event(CacheInvalidation{.gfid = gfid, .flags = forget}, callbacks);
 }
 
 /// A brick reports changes only of objects that the client has recently asked it for, so the cache

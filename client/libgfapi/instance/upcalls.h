@@ -8,6 +8,7 @@
 #include "client/libgfapi/calls/object.h"
 #include "client/libgfapi/instance/callback_thread.h"
 #include "core/event.h"
+#include "core/graph.h"
 
 namespace ashlar::gfapi {
 
@@ -24,6 +25,9 @@ class Upcalls {
 
   /// Called on the lane. Drops the event unless the program has registered for it or polls.
   void handle_event(const Event& event, CallbackThread& callbacks);
+  /// Called on the lane after a graph switch. The bricks' watches and delegations end with the old
+  /// graph's connections, so nothing would report a change of what the program has cached.
+  void invalidate_all(Graph& old, CallbackThread& callbacks);
 
   void listen(std::uint32_t events, glfs_upcall_cbk callback, void* data);
   /// Unregisters `events`, and returns those that were registered.

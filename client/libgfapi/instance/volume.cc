@@ -34,6 +34,7 @@ std::string xlator_path() {
 
 Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
                std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener,
+               std::function<void(Graph& old)> on_switch,
                std::function<std::string()> statedump_directory)
     : lane_(lane),
       arguments_(std::move(arguments)),
@@ -43,6 +44,7 @@ Volume::Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> server
                 {.move_files = [this](Graph& next) { return switch_to(next); },
                  .event = std::move(listener),
                  .hold_requests = [this](Nanos until) { hold_requests(until); }}),
+      on_switch_(std::move(on_switch)),
       statedump_directory_(std::move(statedump_directory)),
       client_pid_(client_pid.value_or(::getpid())),
       lock_owner_(LkOwner::from_number(lane.random() | 1)) {
@@ -142,6 +144,7 @@ Result<Void> Volume::switch_to(Graph& next) {
   old->wait_unused();
   front::keep_failed_changes(*old->graph, sync_errors);  // those of calls that were still in flight
   paused_listings.close_fds();
+  on_switch_(*old->graph);
   return Void{};
 }
 

@@ -46,6 +46,7 @@ class Volume {
   /// statedump_directory  returns the program's choice, or an empty string for the default
   Volume(RealLane& lane, Arguments arguments, std::vector<Endpoint> servers,
          std::optional<std::int32_t> client_pid, std::function<void(const Event&)> listener,
+         std::function<void(Graph& old)> on_switch,
          std::function<std::string()> statedump_directory);
   ~Volume();
   Volume(const Volume&) = delete;
@@ -132,6 +133,7 @@ class Volume {
   bool is_switching_ = false;
   Nanos held_until_{0};
   Condition switched_;
+  const std::function<void(Graph& old)> on_switch_;  ///< Called when no request uses `old`.
   const std::function<std::string()> statedump_directory_;
   const std::int32_t client_pid_;
   const LkOwner lock_owner_;
