@@ -438,6 +438,11 @@ Result<Void> apply_nfs_export(MountOptions& mount) {
     return fail(Errno::inval, {},
                 "with the option nfs-export a directory must have one path, and aux-gfid-mount "
                 "gives it another: remove one of the two options");
+  if (mount.subdir.find_first_not_of('/') != std::string::npos)
+    return fail(
+        Errno::inval, {},
+        "the option nfs-export cannot be used for a subdirectory, which would have the "
+        "file handle of the volume's root: mount the whole volume, and export the directory");
   mount.acl = true;  // only the kernel knows the groups for which its NFS server acts
   return Void{};
 }

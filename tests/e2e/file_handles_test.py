@@ -5,7 +5,9 @@ import os
 import signal
 import stat
 import struct
+import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import file_handles as handles
 from lib import kinds, rebalance, restarts, thin_arbiter
@@ -14,8 +16,8 @@ from lib.file_handles import forget_inodes, handle_of
 from lib.shell import CommandFailed, wait_for
 
 
-def gateway(volume, options="", below=""):
-    return volume.node.mount(volume.node, volume.name + below, "nfs-export" + options)
+def gateway(volume, options=""):
+    return volume.node.mount(volume.node, volume.name, "nfs-export" + options)
 
 
 def new_file(path, content=b"content"):
@@ -94,6 +96,34 @@ def test_only_a_removal_by_another_client_makes_a_handle_stale(box):
     for handle in (file, directory) * 2:
         expect_stale(mount, handle)
         expect_errno(errno.ESTALE, handles.stat, mount, handle)
+
+
+@timeout(240)
+def test_a_directory_is_not_stale_while_another_client_renames_it(box):
+    volume, other = box.mounted_volume("nfs-export", form=("replica", "3"), bricks=3)
+    (other / "a/moving/below").mkdir(parents=True)
+    (other / "b").mkdir()
+    inodes = {handle_of(other / name): os.stat(other / name).st_ino for name in ("a/moving", "a/moving/below")}
+
+    def rename():
+        for old, new in (("a/moving", "b/moving"), ("b/moving", "b/renamed"), ("b/renamed", "a/moving")) * 40:
+            os.rename(other / old, other / new)
+            time.sleep(0.02)
+
+    for mount in (gateway(volume), gateway(volume, ",use-readdirp=no")):
+        with ThreadPoolExecutor() as pool:
+            renames = pool.submit(rename)
+            while not renames.done():
+                for handle, inode in inodes.items():
+                    forget_inodes(mount)
+                    try:
+                        assert handles.stat(mount, handle).st_ino == inode
+                    except OSError as error:
+                        assert error.errno == errno.ENOMEM, error
+            renames.result()
+        assert os.listdir(mount / "b") == [] and os.listdir(mount / "a") == ["moving"]
+        forget_inodes(mount)
+        assert [handles.path_of(mount, handle) for handle in inodes] == ["a/moving", "a/moving/below"]
 
 
 def test_an_open_by_handle_sees_a_new_size_despite_cached_attributes(box):
@@ -183,13 +213,13 @@ def test_gfids_with_the_same_nodeid_are_not_confused(box):
     assert handles.read(third, two) == b"two"
 
 
-def test_handles_of_a_subdirectory_mount_with_root_squash(box):
+def test_handles_with_root_squash(box):
     volume, whole = box.mounted_volume("nfs-export")
     file = new_file(whole / "top/a/b/file")
     directory = handle_of(whole / "top/a/b")
     volume.set("server.root-squash", "on")
-    mount = box.node(glusterd=False).mount(volume.node, f"{volume.name}/top", "nfs-export")
-    assert handles.read(mount, file) == b"content" and handles.path_of(mount, directory) == "a/b"
+    mount = box.node(glusterd=False).mount(volume.node, volume.name, "nfs-export")
+    assert handles.read(mount, file) == b"content" and handles.path_of(mount, directory) == "top/a/b"
 
 
 def test_a_handle_follows_its_file_into_the_recycle_bin(box):
@@ -228,6 +258,12 @@ def refusal_of(node, volume, options):
     except CommandFailed as failure:
         return str(failure)
     raise AssertionError("the mount has succeeded")
+
+
+def test_a_subdirectory_mount_is_refused(box):
+    volume, mount = box.mounted_volume()
+    (mount / "top").mkdir()
+    assert "mount the whole volume" in refusal_of(volume.node, volume, "nfs-export,subdir-mount=/top")
 
 
 def test_mounts_that_could_not_keep_the_promise_are_refused(box):

@@ -27,6 +27,7 @@
 #include "xlators/mount/fuse/implicit_opens.h"
 #include "xlators/mount/fuse/meta/nodes.h"
 #include "xlators/mount/fuse/mount_options.h"
+#include "xlators/mount/fuse/name_searches.h"
 #include "xlators/mount/fuse/node_table.h"
 #include "xlators/mount/fuse/ops/listing.h"
 #include "xlators/mount/fuse/ops/listing_handover.h"
@@ -175,6 +176,7 @@ class Bridge {
   NodeTable nodes_{options_.nfs_export};
   MetaNodes meta_;
   KernelCache cache_{options_, lane_};
+  NameSearches name_searches_;
   PathRetries retries_{*this};
   RecentParents parents_;
   DirectWrites direct_writes_;

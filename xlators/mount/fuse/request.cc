@@ -169,6 +169,8 @@ Dict Request::new_gfid_xdata() const {
 }
 
 void Request::fail(Errno code) {
+  // The kernel gives a search up after any error but that for a missing ACL.
+  if (code != Errno::ok && code != Errno::nodata) bridge_.name_searches_.end(thread_);
   if (replied_) return;
   replied_ = true;
   if (code == Errno::stale) bridge_.retries_.begin(thread_);
@@ -202,6 +204,7 @@ Result<fuse_entry_param> Request::enter(const Iatt& stat, fuse_ino_t parent,
                         fmt::format("the attributes of {} have no gfid or no type", name));
   Node& node = bridge_.nodes_.enter(bridge_.inodes_->intern(stat));
   if (node.id != NodeTable::root_id && parent != 0) bridge_.nodes_.place(node, parent, name);
+  if (parent != 0) bridge_.name_searches_.named(stat.gfid);
   fuse_entry_param entry{};
   entry.ino = node.id;
   entry.generation = node.generation;

@@ -22,8 +22,12 @@ Result<Void> opendir(Request& request, fuse_ino_t id, fuse_file_info* info) {
 
 bool is_dot(std::string_view name) { return name == "." || name == ".."; }
 
+std::uint64_t ino_of(const DirEntry& entry) {
+  return entry.d_ino != 0 ? entry.d_ino : entry.stat.ino;
+}
+
 std::uint64_t shown_ino(const Request& request, const DirEntry& entry) {
-  const std::uint64_t ino = entry.d_ino != 0 ? entry.d_ino : entry.stat.ino;
+  const std::uint64_t ino = ino_of(entry);
   return request.options().enable_ino32 ? (ino ^ ino >> 32) & 0xffffffff : ino;
 }
 
@@ -85,6 +89,9 @@ Result<std::shared_ptr<Listing>> entries_from(Request& request, fuse_file_info* 
   listing->has_request = true;
   const Result<Void> filled = fill_batch(request, *listing, fd, offset, size);
   listing->has_request = false;
+  if ((!filled || listing->batch->is_used_up()) &&
+      request.bridge().name_searches_.end_at_last_entry(request.thread(), fd->gfid()))
+    return fail(Errno::nomem);
   TRY_VOID(filled);
   listing->replied_at = request.graph().lane().now();
   return listing;
@@ -110,7 +117,7 @@ void read_ahead(Request& request, const FdPtr& fd, const std::shared_ptr<Listing
 /// Fills a reply with as many entries as fit. `add` writes one entry if there is room, and returns
 /// the size that it needs.
 template <class Add>
-std::string take_entries(Listing& listing, std::size_t size, Add add) {
+std::string take_entries(Request& request, Listing& listing, std::size_t size, Add add) {
   Listing::Batch& batch = *listing.batch;
   listing.positions.clear();
   if (!batch.is_used_up()) listing.positions.push_back(batch.offset);
@@ -121,6 +128,7 @@ std::string take_entries(Listing& listing, std::size_t size, Add add) {
     const std::size_t needed = add(entry, space.data() + used, size - used);
     if (needed > size - used) break;
     used += needed;
+    request.bridge().name_searches_.listed(request.thread(), ino_of(entry), entry.name);
     batch.offset = entry.d_off;
     listing.positions.push_back(entry.d_off);
     ++batch.next;
@@ -133,8 +141,8 @@ Result<Void> readdir(Request& request, fuse_ino_t, std::size_t size, off_t offse
                      fuse_file_info* info) {
   TRY(const std::shared_ptr<Listing> listing,
       entries_from(request, info, static_cast<std::uint64_t>(offset), size));
-  const std::string text =
-      take_entries(*listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
+  const std::string text = take_entries(
+      request, *listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
         struct stat attributes{};
         attributes.st_ino = shown_ino(request, entry);
         attributes.st_mode = mode_of(entry);
@@ -168,15 +176,15 @@ Result<Void> readdirplus(Request& request, fuse_ino_t id, std::size_t size, off_
   request.set_asked_at(batch.asked);
   NodeTable& nodes = request.bridge().nodes_;
   std::vector<fuse_ino_t> entered;
-  const std::string text =
-      take_entries(*listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
+  const std::string text = take_entries(
+      request, *listing, size, [&](const DirEntry& entry, char* room, std::size_t left) {
+        const std::size_t needed =
+            fuse_add_direntry_plus(request.raw(), nullptr, 0, entry.name.c_str(), nullptr, 0);
+        if (needed > left) return needed;
         const fuse_entry_param plus = plus_of(request, id, entry, batch.asked);
-        const std::size_t needed = fuse_add_direntry_plus(
-            request.raw(), room, left, entry.name.c_str(), &plus, static_cast<off_t>(entry.d_off));
-        if (needed > left)
-          nodes.forget(plus.ino, 1);
-        else if (plus.ino != 0)
-          entered.push_back(plus.ino);
+        fuse_add_direntry_plus(request.raw(), room, left, entry.name.c_str(), &plus,
+                               static_cast<off_t>(entry.d_off));
+        if (plus.ino != 0) entered.push_back(plus.ino);
         return needed;
       });
   request.with([&](fuse_req_t raw) {

@@ -85,6 +85,11 @@ Result<Void> lookup(Request& request, fuse_ino_t parent, const char* name) {
   const bool is_retry = bridge.retries_.has(request.thread());
   if (!is_retry && bridge.allows_cached_lookup()) op.xdata.set_int(lookup_keys::may_be_old, 1);
   auto found = is_retry ? bridge.retries_.look_up(request, {parent, name}, op) : request.send(op);
+  if (request.options().nfs_export) {
+    const Gfid expected =
+        bridge.name_searches_.end_at_lookup(request.thread(), bridge.nodes_.gfid_of(parent), name);
+    if (!expected.is_null() && (!found || found->stat.gfid != expected)) return fail(Errno::nomem);
+  }
   if (found) return request.entry(found->stat, parent, name);
   if (found.error() != Errno::noent) return std::unexpected(std::move(found).error());
   request.no_entry(parent, name);

@@ -17,12 +17,12 @@ Result<Iatt> resolve_nodeid(Request& request, fuse_ino_t id, bool wants_parent) 
     TRY(gfid, complete_gfid(graph, call, id));
   }
   if (wants_parent && id != NodeTable::root_id) {
+    request.bridge().name_searches_.begin(request.thread(), gfid);
     TRY(gfid, find_parent(graph, call, graph.inodes().intern(gfid, S_IFDIR)));
+    request.bridge().name_searches_.found_parent(request.thread(), gfid);
   }
   Lookup op{.loc = Loc::of(graph.inodes().intern(gfid))};
   TRY(const Lookup::Reply found, graph.top().fop(call, op));
-  // The bricks show a mounted subdirectory under the gfid of the root.
-  if (found.stat.gfid != gfid) return fail(Errno::stale);
   return found.stat;
 }
 
@@ -31,7 +31,9 @@ Result<Iatt> resolve_nodeid(Request& request, fuse_ino_t id, bool wants_parent) 
 Result<Void> lookup_for_file_handle(Request& request, fuse_ino_t id, bool wants_parent) {
   const Result<Iatt> found = resolve_nodeid(request, id, wants_parent);
   if (found) return request.entry(*found, 0, {});
-  if (is_gone(found)) return fail(Errno::stale);
+  // Renames can hide the parent of a directory that still exists.
+  if (is_gone(found) && (!wants_parent || is_gone(resolve_nodeid(request, id, false))))
+    return fail(Errno::stale);
   request.bridge().log_.warning("cannot resolve the file handle with nodeid {:#x}: {}", id,
                                 describe(found.error()));
   // The kernel turns other errors into ESTALE, after which an NFS client gives the file up. For
