@@ -156,6 +156,11 @@ Result<Void> set_keep_cache(Arguments& a, const std::string& value) {
   return Void{};
 }
 
+Result<Void> add_server(Arguments& a, const std::string& value) {
+  a.volfile_servers.push_back(value);
+  return Void{};
+}
+
 Result<Void> set_transport(Arguments& a, const std::string& value) {
   if (value != "socket" && value != "tcp" && value != "unix" && value != "rdma")
     return fail(Errno::inval, {}, "socket, tcp, unix or rdma");
@@ -243,10 +248,7 @@ const std::vector<Row>& rows() {
   static const std::vector<Row> table = {
       {"volfile", 'f', one, "VOLFILE", "File to use as VOLUME_FILE", text(&Arguments::volfile)},
       {"volfile-server", 's', one, "SERVER", "Server to get the volume file from; repeatable",
-       [](Arguments& a, const std::string& v) -> Result<Void> {
-         a.volfile_servers.push_back(v);
-         return Void{};
-       }},
+       add_server},
       {"volfile-server-port", 0, one, "PORT", "Listening port number of volfile server",
        port(&Arguments::volfile_server_port)},
       {"volfile-server-transport", 0, one, "TRANSPORT",
