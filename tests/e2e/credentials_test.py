@@ -268,6 +268,7 @@ def test_nodes_join_return_and_leave(box):
     probe(nodes[0], late)
     wait_for("the pool", lambda: all(connected(node) == 2 for node in nodes))
     volume = PoolVolume.across(nodes, "replica", "3")
+    volume.set("cluster.relay-writes", "always")  # by default, a client on a fast link does not relay
     credential = authorize(volume, "web")
     mount = mount_with(client, volume, credential, server=late)
     volume.wait_for_bricks(mount, 3)
