@@ -151,14 +151,12 @@ std::optional<OptionMap> accounting_options(const XlatorSpec& posix, const Graph
   return options;
 }
 
+/// Every brick has the translator, because a brick can join a replica set without a restart.
 std::optional<OptionMap> name_records_options(const XlatorSpec&, const GraphSpec& spec,
                                               const Arguments&) {
   const XlatorSpec* posix = find_type(spec, "storage/posix");
   if (!posix || !posix->options.contains("directory")) return {};
-  const OptionMap& storage = posix->options;
-  const auto wanted = storage.find("ashlar.atomic-names");
-  if (wanted == storage.end() || option_text::parse_bool(wanted->second) != true) return {};
-  return OptionMap{{"directory", storage.at("directory")}};
+  return OptionMap{{"directory", posix->options.at("directory")}};
 }
 
 /// A mount that bypasses the page cache wants every read to reach the bricks.

@@ -154,13 +154,14 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
                             has_thin_arbiters ? &volume.thin_arbiters.front() : nullptr);
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
-      if (geometry.arbiter != 0 && graph.is_on("features.trash")) block.set("ashlar.trash", "on");
+      if (graph.is_on("features.trash")) block.set("ashlar.trash", "on");
     } else {
       names.push_back(volume.subvolume_prefix() + "-disperse-" + number);
       VolumeBlock& block = graph.add(names.back(), "cluster/disperse", members[i]);
       block.set("redundancy", std::to_string(geometry.redundancy));
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
+      if (graph.is_on("features.trash")) block.set("ashlar.trash", "on");
     }
   }
   return names;

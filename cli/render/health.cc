@@ -124,6 +124,25 @@ std::string task_lines(const Json& volume) {
   return lines;
 }
 
+/// One line for each reason for which changes of names are not atomic in a set.
+std::string atomicity_lines(const Json& volume) {
+  if (!volume.contains("sets")) return "";
+  const Json& sets = list(volume, "sets");
+  std::map<std::string, std::vector<std::size_t>> sets_by_reason;
+  for (std::size_t i = 0; i < sets.size(); ++i)
+    if (const Json reason = sets[i].value("names_not_atomic", Json()); !reason.is_null())
+      sets_by_reason[as_text(reason)].push_back(i);
+  std::string lines;
+  for (const auto& [reason, numbers] : sets_by_reason) {
+    const std::string part =
+        fmt::format("set{} {} of ", numbers.size() == 1 ? "" : "s", fmt::join(numbers, ", "));
+    lines += fmt::format("Interrupted renames are not atomic in {}volume {}, because {}.\n",
+                         numbers.size() == sets.size() ? "" : part, text(volume, "name"),
+                         printable(reason));
+  }
+  return lines;
+}
+
 /// The release of the nodes that are online. During an upgrade, it counts the nodes of each one.
 std::string releases_in_use(const Json& report) {
   std::map<std::string, std::size_t> nodes;
@@ -245,6 +264,7 @@ std::string render_text_health(const Json& report, bool has_colors, bool is_deta
   for (const Json& volume : list(report, "volumes")) {
     volumes.push_back(volume_row(volume));
     tasks += task_lines(volume);
+    notes += atomicity_lines(volume);
   }
   for (const ProblemGroup& group : grouped_problems(list(report, "problems")))
     problems += group_lines(group, has_colors, is_detailed);

@@ -25,7 +25,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestartFacts, crashes, signal, h
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
                                                 load, restarts, is_unverified,
-                                                clients_without_arbiter)
+                                                clients_without_arbiter, keeps_name_records,
+                                                older_clients)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WalkFacts, kind, permille, seconds_left)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s, percent,
@@ -63,7 +64,9 @@ NodeReport report_of(const NodeFacts& facts) {
         .heal_pending = disk.heals_pending,
         .restarts = brick.restarts,
         .is_unverified = disk.is_unverified,
-        .clients_without_arbiter = brick.clients_without_arbiter};
+        .clients_without_arbiter = brick.clients_without_arbiter,
+        .keeps_name_records = brick.keeps_name_records,
+        .older_clients = brick.older_clients};
     if (disk.is_unverified)
       report.volumes[brick.volume].walks.push_back(
           {brick.volume, "verification", disk.compared_permille, disk.comparison_left_s});

@@ -28,6 +28,8 @@ struct BrickReport {
   RestartFacts restarts;
   bool is_unverified = false;
   std::vector<std::string> clients_without_arbiter = {};
+  bool keeps_name_records = false;
+  std::vector<std::string> older_clients = {};  // they ignore those records
 };
 
 struct TaskReport {

@@ -13,6 +13,7 @@
 
 #include "core/manual.h"
 #include "glusterd/heal/progress.h"
+#include "glusterd/health/atomic_names.h"
 #include "glusterd/health/thin_arbiter.h"
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
@@ -369,8 +370,11 @@ Json VolumeJudge::judge_classes() {
 Json VolumeJudge::judge() {
   const bool is_started = volume_.status == VolumeStatus::started;
   Json sets = Json::array();
-  for (const std::span<const Brick> set : brick_sets(volume_))
+  for (const std::span<const Brick> set : brick_sets(volume_)) {
     sets.push_back(judge_set(set, sets.size()));
+    const std::string reason = why_names_are_not_atomic(part_of(set), members_, set);
+    sets.back()["names_not_atomic"] = reason.empty() || !is_started ? Json() : Json(reason);
+  }
   if (is_started) judge_heals();
   if (is_started) judge_thin_arbiter();
   Json task = judge_task();

@@ -39,6 +39,17 @@ void ask_for_arbiter_links(Services& services, BrickFacts& brick) {
       brick.clients_without_arbiter.push_back(describe_client(session));
 }
 
+/// Suspends.
+void ask_for_name_records(Services& services, BrickFacts& brick) {
+  const Result<Json> answer =
+      ask_brick(services, brick, msg::brick_status, {{"what", "name-records"}}, disk_timeout);
+  brick.is_responsive = answer || answer.error() != Errno::timedout;
+  brick.keeps_name_records = answer && answer->contains("older_clients");
+  if (!answer) return;  // a brick of an earlier release does not know the request
+  for (const Json& client : list_in(*answer, "older_clients"))
+    brick.older_clients.push_back(describe_client(client));
+}
+
 }  // namespace
 
 Monitor::Monitor(Services& services)
@@ -224,6 +235,7 @@ void Monitor::ask_for_traffic(NodeFacts& facts) {
     if (Result<Traffic> traffic = value_of_json<Traffic>(answer.value_or(Json()), brick.name))
       brick.traffic = *std::move(traffic);
     if (brick.is_responsive) ask_for_arbiter_links(services_, brick);
+    if (brick.is_responsive) ask_for_name_records(services_, brick);
     return Void{};
   });
 }

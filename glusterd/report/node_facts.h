@@ -26,6 +26,8 @@ struct BrickFacts {
   std::optional<Traffic> traffic;
   RestartFacts restarts;
   std::vector<std::string> clients_without_arbiter = {};  // they do not reach the thin arbiter
+  bool keeps_name_records = false;
+  std::vector<std::string> older_clients = {};  // they ignore those records
 };
 
 struct VolumeFacts {

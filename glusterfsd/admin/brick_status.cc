@@ -8,11 +8,13 @@
 
 #include "core/connected_client.h"
 #include "glusterfsd/heap_use.h"
+#include "protocol/brick/held_files.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/handshake_keys.h"
+#include "protocol/names/name_votes.h"
 
 namespace ashlar {
 namespace {
@@ -70,6 +72,20 @@ Result<Json> admission_json(Graph& graph) {
                        {"proof", one.proof},
                        {"has_password", one.has_password}});
   return Json{{"rules", server->rules().encode()}, {"clients", clients}};
+}
+
+/// The list is absent if the brick keeps no records of changed names.
+Result<Json> older_clients_json(Graph& graph) {
+  const auto spec = std::ranges::find(graph.spec(), held_files::holder_type, &XlatorSpec::type);
+  if (spec == graph.spec().end()) return Json::object();
+  Call call;
+  Ipc ask{.op = name_votes::older_clients_ipc};
+  TRY(const Ipc::Reply reply, graph.find(spec->name)->fop(call, ask));
+  using Ids = std::vector<std::string>;
+  Json clients = Json::array();
+  for (const std::string& uid : name_votes::find<Ids>(reply.xdata).value_or(Ids()))
+    clients.push_back({{"uid", uid}});
+  return Json{{"older_clients", std::move(clients)}};
 }
 
 Json memory_json() {
@@ -142,6 +158,7 @@ Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "clients") return Json{{"clients", clients_json(graph)}};
   if (what == "client-list") return Json{{"processes", processes_json(graph)}};
   if (what == "admission") return admission_json(graph);
+  if (what == "name-records") return older_clients_json(graph);
   if (what == "removal") return removal_json(graph);
   if (what == "mem") return Json{{"mem", memory_json()}};
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};

@@ -6,6 +6,8 @@
 
 namespace ashlar::held_files {
 
+inline constexpr std::string_view holder_type = "features/name-records";
+
 /// A held file that loses its last name stays in .glusterfs/unlink, as an open file does, and a
 /// LINK of self-heal restores it. The requests name it under keys::gfid_req. The sender keeps its
 /// inode in the table.

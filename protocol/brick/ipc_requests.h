@@ -100,6 +100,7 @@ inline constexpr auto table = [] {
       {name_votes::propose_ipc, "propose outcome", writing_client},
       {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
+      {name_votes::older_clients_ipc, "list older clients", own_process},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
       {recovery_keys::begin_period_ipc, "begin period", own_process},

@@ -88,6 +88,8 @@ inline constexpr std::uint32_t hello_ipc = 0x414e5601,  ///< Returns a Session.
     propose_ipc = 0x414e5602,                           ///< Takes a Proposal, returns an Answer.
     notify_ipc = 0x414e5603,                            ///< Takes a Notice.
     list_ipc = 0x414e5604;  ///< Returns changes whose owners have left them.
+/// Returns the IDs of the first few clients that use the brick without a session.
+inline constexpr std::uint32_t older_clients_ipc = 0x414e5605;
 inline constexpr KeyName message_key{"ashlar.names.message"};
 
 /// In a request that changes names: its Change. In the reply: 1 if the brick has a record of it. In

@@ -41,7 +41,7 @@ PROGRAMS = {
     "crash-sweep": (CLUSTER_SIM, "--volume distribute2,caches,read,defaults --sweep 'mkdir d:mknod d/a:crash'"),
     "replica-sweep": (CLUSTER_SIM, "--volume replica2,caches,read,defaults "
                       "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
-    "names-sweep": (CLUSTER_SIM, "--volume disperse3,atomic,caches,read,defaults "
+    "names-sweep": (CLUSTER_SIM, "--volume disperse3,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a,create d/b:rename d/a d/b:client'"),
     # For a fault that random histories do not show.
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),

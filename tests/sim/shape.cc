@@ -82,7 +82,7 @@ constexpr std::array features = {
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
     Feature{"no-space", &Shape::lacks_space, 5,
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
-    Feature{"atomic", &Shape::has_atomic_names, 0,
+    Feature{"classic", &Shape::is_classic, 15,
             [](const Shape& shape) { return shape.has_redundancy() && !shape.has_thin_arbiter; }},
     Feature{"defaults", &Shape::has_default_options, 0},
 };

@@ -49,8 +49,8 @@ struct Shape {
   bool has_quota = false;    ///< Bricks account for usage. There are no limits.
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_bitrot = false;
-  bool has_streams = false;       ///< Writes that extend a file are pipelined, and all are relayed.
-  bool has_atomic_names = false;  ///< Bricks keep records of changes of names.
+  bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
+  bool is_classic = false;   ///< cluster.atomic-names is off.
   bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.
@@ -78,14 +78,15 @@ struct Shape {
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   /// Applications can go on whichever brick of a group is lost.
   bool spares_any_brick() const { return replica > 2 || has_thin_arbiter; }
-  /// An interrupted rename can leave both names in a set, unless the bricks keep their records.
-  bool may_keep_both_names() const {
-    return has_redundancy() && (!has_atomic_names || has_disk_faults());
+  bool has_atomic_names() const { return has_redundancy() && !has_thin_arbiter && !is_classic; }
+  /// Whether a quorum of each set keeps its records of changed names.
+  bool keeps_name_records() const {
+    return has_atomic_names() && guarantee != Guarantee::durability;
   }
+  /// An interrupted rename can leave both names in a set.
+  bool may_keep_both_names() const { return has_redundancy() && !keeps_name_records(); }
   /// The first outcome of a change of names that a client sees stays. A logged change may be lost.
-  bool has_final_names() const {
-    return has_atomic_names && !has_disk_faults() && !has_write_delegations;
-  }
+  bool has_final_names() const { return keeps_name_records() && !has_write_delegations; }
   bool is_dispersed() const { return redundancy > 0; }
   bool is_cold(std::size_t group) const { return has_classes && group % 2 == 1; }
   bool is_dispersed(std::size_t group) const {

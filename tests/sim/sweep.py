@@ -107,7 +107,7 @@ def objections(program: Path, results: Results, expected: dict[Failure, str]) ->
             yield f"ineffective: {' '.join(series)} has met no fault"
         elif series.volume.endswith(",write") and LOGGED not in trials[-1]["marks"]:
             yield f"ineffective: {' '.join(series)} has used no write delegation"
-        elif series.volume.endswith(",atomic") and RECORDED.isdisjoint(trials[-1]["marks"]):
+        elif series.has_records() and RECORDED.isdisjoint(trials[-1]["marks"]):
             yield f"ineffective: {' '.join(series)} has left no record of a change"
 
 

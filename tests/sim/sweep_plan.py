@@ -81,6 +81,10 @@ class Series(NamedTuple):
         has_read_delegations = self.volume != "stripe" and not self.volume.endswith(",write")
         return f"{self.volume},caches{',read' * has_read_delegations},defaults"
 
+    def has_records(self) -> bool:
+        """Returns whether the operation must leave the records of features/name-records."""
+        return self.volume in CLASSIC and self.operation in OF_NAMES
+
     def text(self) -> str:
         """Returns the value of the simulator's --sweep."""
         setup, operation = OPERATIONS[self.operation]
@@ -94,8 +98,8 @@ class Series(NamedTuple):
 # The files of these volumes are created with further xattrs, between which a brick can die.
 CREATIONS = {"stripe": "stripe", "distribute2": "distribute2,shard"}
 
-# These layouts repeat the changes of names with features/name-records.
-ATOMIC = ("replica2", "replica3", "arbiter", "2x3", "disperse3", "disperse6")
+# These layouts repeat the changes of names without the records of features/name-records.
+CLASSIC = ("replica2", "replica3", "arbiter", "2x3", "disperse3", "disperse6")
 OF_NAMES = [name for name, (_, operation) in OPERATIONS.items()
             if operation.split()[0] in ("create", "mknod", "symlink", "mkdir", "link", "unlink", "rmdir", "rename")]
 
@@ -108,8 +112,8 @@ def series_of(name: str) -> Iterator[Series]:
                 if layout.has_subvolumes or operation in OF_ANY_VOLUME)
 
     yield from combine(name, layout.faults, OPERATIONS)
-    if name in ATOMIC:
-        yield from combine(f"{name},atomic", layout.faults, OF_NAMES)
+    if name in CLASSIC:
+        yield from combine(f"{name},classic", layout.faults, OF_NAMES)
     if name in CREATIONS:
         yield Series(CREATIONS[name], "crash", "create")
     for feature, operations in FEATURES.items():

@@ -64,7 +64,7 @@ class VerdictTest(unittest.TestCase):
     def verdict(self, *problems, is_complete=True):
         """Takes the problems at each point. The last trial of a complete series has no fault."""
         trials = [{"volume": "replica3", "trial": f"a b:{point}", "problem": "", "problems": each,
-                   "marks": [] if is_complete and point == len(problems) else [FAULT]}
+                   "marks": sweep.RECORDED if is_complete and point == len(problems) else [FAULT]}
                   for point, each in enumerate(problems, 1)]
         return "\n".join(sweep.objections(Path("sim"), {self.SERIES: trials}, sweep.parse_expected(self.LISTED)))
 

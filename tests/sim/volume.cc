@@ -96,9 +96,7 @@ void Volume::set_features() {
     options["cluster.relay-writes"] = "always";
     overrides_.push_back({"*-replicate-*", "ashlar.relay-min-size", "1"});
   }
-  if (shape_.has_atomic_names)
-    for (const char* sets : {"*-replicate-*", "*-disperse-*"})
-      overrides_.push_back({sets, "ashlar.atomic-names", "on"});
+  if (shape_.is_classic) options["cluster.atomic-names"] = "off";
   if (shape_.has_clones) overrides_.push_back({"*-dht", "ashlar.clone-min-size", "1"});
 }
 
@@ -198,9 +196,7 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                     {"vol-server", "transport.sim.name", site_ + host(brick)}},
       .brick_name = std::string(brick_path)};
   const auto own = std::ranges::find(definition_.bricks, brick, &Brick::id);
-  Volfile volfile = brick_volfile(definition_, *own, 1);
-  if (shape_.has_atomic_names) volfile.volumes.front().set("ashlar.atomic-names", "on");
-  GraphSpec spec = spec_of(volfile, arguments);
+  GraphSpec spec = spec_of(brick_volfile(definition_, *own, 1), arguments);
   for (XlatorSpec& one : spec)
     for (auto& [key, value] : one.options)
       if (value.starts_with(brick_path) && one.type != "protocol/server" &&

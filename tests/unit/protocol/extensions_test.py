@@ -19,8 +19,6 @@ TABLE_OF_OPTIONS = (ROOT / "volfiles/volume_options.tsv").read_text(encoding="ut
 TABLE_OF_OPTIONS += ["ashlar.reconnect-wait", "ashlar.other-hosts"]
 # Options of cluster/distribute that are derived from the bricks of the volume.
 TABLE_OF_OPTIONS += ["ashlar.classes", "ashlar.staying-bricks"]
-# An option that only tests set.
-TABLE_OF_OPTIONS += ["ashlar.atomic-names"]
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 

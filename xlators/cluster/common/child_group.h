@@ -42,12 +42,17 @@ class FdLocks {
 /// the client's response. Both functions may suspend.
 class UndecidedNames {
  public:
+  /// What a request remembers of its last rejection, to recognize that it makes no progress.
+  struct Rejection {
+    std::string changes;
+    Nanos first_at{0};
+  };
+
   virtual ~UndecidedNames() = default;
   /// Adds the outcomes that the child does not know yet to a request.
   virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names) = 0;
-  /// If the error is such a rejection, decides the changes and returns true. `previous` is empty at
-  /// first, and lets it recognize a request that makes no progress.
-  virtual Result<bool> resolve(const Error& refusal, std::string& previous) = 0;
+  /// If the error is such a rejection, has the changes decided and returns true.
+  virtual Result<bool> resolve(const Error& refusal, Rejection& previous) = 0;
 };
 
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
@@ -313,7 +318,7 @@ class ChildGroup {
   template <class F>
   Result<typename F::Reply> send_when_decided(std::size_t child, Call& call, const F& op) {
     const std::uint32_t session = children_[child].session;
-    for (std::string previous;;) {
+    for (UndecidedNames::Rejection previous;;) {
       F copy = op;
       undecided_names->prepare(child, copy.xdata,
                                EntryWriteOrPut<F> || AnyOf<F, Lookup, Readdir, Readdirp>);

@@ -28,11 +28,15 @@ struct Options {
   std::string cpu_extensions = "auto";
   std::uint32_t heal_window = 32;
   bool heals_at_once = true;
-  bool has_atomic_names = false;
+  bool has_atomic_names = true;
+  bool has_trash = false;
   bool optimistic = true;
   bool parallel_writes = true;
   std::uint32_t stripe_cache = 4;
   std::uint32_t quorum_count = 0;
+
+  /// A brick cannot roll back a move to its trash.
+  bool records_names() const { return has_atomic_names && !has_trash; }
 
   static constexpr auto keys = std::tuple{
       key("redundancy", &Options::redundancy, "Bricks that may be lost").range(1, 15),
@@ -73,7 +77,8 @@ struct Options {
           "Blocks of 128 KiB that a heal locks and rebuilds at a time")
           .range(1, 1024),
       key("ashlar.atomic-names", &Options::has_atomic_names,
-          "For tests: agree on each change of names with the bricks that keep records"),
+          "Agree on each change of names with the bricks that keep records"),
+      key("ashlar.trash", &Options::has_trash, "The bricks move deleted files to their trash"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal small files, and directories that lack few names, under a single lock"),
       key("optimistic-change-log", &Options::optimistic,

@@ -45,7 +45,7 @@ struct Options {
   std::uint32_t heal_threads = 4;
   std::uint32_t heal_queue_length = 1024;
   bool heals_at_once = true;
-  bool has_atomic_names = false;
+  bool has_atomic_names = true;
   std::string locking_scheme = "full";
   bool full_lock = true;
   bool granular_entry_heal = false;
@@ -63,6 +63,9 @@ struct Options {
     const auto on = option_text::parse_bool(data_heal);
     return on && *on;
   }
+
+  /// A brick cannot roll back a move to its trash.
+  bool records_names() const { return has_atomic_names && !has_trash; }
 
   static constexpr auto keys = std::tuple{
       key("read-subvolume", &Options::read_subvolume,
@@ -136,7 +139,7 @@ struct Options {
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")
           .range(1, 655536),
       key("ashlar.atomic-names", &Options::has_atomic_names,
-          "For tests: agree on each change of names with the bricks that keep records"),
+          "Agree on each change of names with the bricks that keep records"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal a small file's data and attributes under a single lock"),
       key("locking-scheme", &Options::locking_scheme, "full or granular").one_of("full|granular"),
@@ -154,7 +157,7 @@ struct Options {
       key("ashlar.bitrot", &Options::has_checksums,
           "Bitrot detection is on: repair bad blocks, and trust no single brick's names"),
       key("ashlar.trash", &Options::has_trash,
-          "The trash is on: tell the arbiter the size of a file that is deleted or truncated"),
+          "The bricks move deleted and truncated files to their trash"),
       key("node-uuid", &Options::node_uuid, "The id of this node"),
       key("halo-enabled", &Options::halo_enabled, "Not built"),
   };

@@ -48,6 +48,10 @@ bool Quorum::is_met(ChildSet children) const {
     case Type::automatic:
       break;
   }
+  return is_majority(children);
+}
+
+bool Quorum::is_majority(ChildSet children) const {
   const std::size_t twice = children.size() * 2;
   return twice > children_ || (twice == children_ && children.contains(std::size_t{0}));
 }

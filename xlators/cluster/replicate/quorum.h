@@ -30,6 +30,12 @@ class Quorum {
   bool is_arbitrated() const { return type_ == Type::arbitrated; }
   /// auto: more than half, or half with the first child. fixed: the count.
   bool is_met(ChildSet children) const;
+  /// Whether they would be a quorum of the type auto.
+  bool is_majority(ChildSet children) const;
+  /// Whether every quorum is such a majority.
+  bool needs_majority() const {
+    return type_ == Type::automatic || (type_ == Type::fixed && 2 * count_ > children_);
+  }
   /// Whether heal may work with these children while the others are down. Every acknowledged change
   /// must be on one of them, and every client or healer that takes a lock must meet one of them. A
   /// single child is never enough.

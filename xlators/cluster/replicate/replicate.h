@@ -111,7 +111,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
     const GoodReplicas::Presumption presumed = presume(op);
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     if constexpr (AnyOf<F, Unlink, Truncate, Ftruncate>)
-      if (options_.has_trash) describe_file_for_trash(call, op);
+      if (options_.has_trash && !group_.arbiters().empty()) describe_file_for_trash(call, op);
     const auto attempt = [&] { return Transaction<F>(engine_, call, op).run(); };
     Result<typename F::Reply> reply = NameAttempt::repeat_if_overruled(attempt);
     if constexpr (std::same_as<F, Rmdir>)
@@ -262,10 +262,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   NameAgreement name_agreement_{
       group_,
       nursery_,
-      {.is_quorum =
-           [this](ChildSet children) {
-             return !children.empty() && group_.quorum().is_met(children);
-           },
+      {.is_quorum = [this](ChildSet children) { return group_.quorum().is_majority(children); },
        .blame_others = std::bind_front(&Replicate::blame_for_name_change, this)}};
   Engine engine_;
   Healer healer_;

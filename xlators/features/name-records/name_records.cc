@@ -7,6 +7,7 @@
 
 #include "core/reached.h"
 #include "protocol/brick/held_files.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
 #include "xlators/features/name-records/record_table.h"
@@ -66,19 +67,13 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
       : EveryFopXlator(std::move(setup)), options_(std::move(options)) {}
 
   Result<Void> init() override {
-    // A full brick must start, so that files can be deleted.
-    const Result<Void> loaded = table_.load(options_.directory);
-    is_usable_ = loaded.has_value();
-    if (!loaded) {
-      log_.error(
-          "cannot use {}/.glusterfs/unlink/{}*: {}; changes of names are not atomic until you "
-          "correct that and restart the brick",
-          options_.directory, held_files::log_prefix, describe(loaded.error()));
-      TRY_VOID(table_.discard());
-    }
+    TRY_VOID(table_.load(options_.directory));
     return names_.control_held(held_files::purge_ipc);
   }
-  void client_gone(Client& client) override { table_.end_session(client); }
+  void client_gone(Client& client) override {
+    table_.end_session(client);
+    older_clients_.erase(&client);
+  }
   void dump(StateDump& out) const override {
     out.section("xlator.features.name-records." + name());
     out.value("records", table_.size());
@@ -88,7 +83,9 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (!call.client || !is_usable_) return next(call, op);
+    if constexpr (std::same_as<F, Ipc>)
+      if (op.op == older_clients_ipc) return list_older_clients();
+    if (!call.client) return next(call, op);
     take_decisions(call, op.xdata);
     if constexpr (EntryWriteOrPut<F>)
       return change(call, op);
@@ -104,6 +101,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   /// Whether a client that knows nothing of records could repair or change the names.
   enum class Access : std::uint8_t { to_object, to_names };
 
+  Ipc::Reply list_older_clients() const;
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Selector& selects);
   Result<Void> await(const Call& call, Access access, const Selector& selects);
@@ -123,10 +121,21 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Result<Ipc::Reply> serve(Call& call, Ipc& op);
 
   const Options options_;
-  bool is_usable_ = false;
+  /// The clients that have looked something up without a session.
+  std::map<Client*, ClientPtr> older_clients_;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
 };
+
+Ipc::Reply NameRecords::list_older_clients() const {
+  constexpr std::size_t clients_max = 10;
+  std::vector<std::string> ids;
+  for (const ClientPtr& client : older_clients_ | std::views::values)
+    if (ids.size() < clients_max && !table_.has_session(client)) ids.emplace_back(client->uid());
+  Ipc::Reply reply;
+  reply.xdata.set_bytes(message_key, encode(ids));
+  return reply;
+}
 
 void NameRecords::take_decisions(const Call& call, Dict& xdata) {
   const auto decisions = find<std::vector<Decision>>(xdata, decided_key);
@@ -155,6 +164,7 @@ Result<std::vector<RecordPtr>> NameRecords::select(const Selector& selects) {
 /// Waits until the records that are selected now are no longer pending.
 /// errors  busy: see undecided_key
 Result<Void> NameRecords::await(const Call& call, Access access, const Selector& selects) {
+  if (table_.pending().empty()) return Void{};
   TRY(const std::vector<RecordPtr> records, select(selects));
   const auto is_worth_waiting = [this](const RecordPtr& record) {
     return record->undo && (record->is_rolling_back || table_.owner_of(record->change));
@@ -237,11 +247,14 @@ Result<typename F::Reply> NameRecords::change(Call& call, F& op) {
 /// The lookup of a directory precedes its listing, which one brick serves, and its heal, which goes
 /// by the blame that an outcome can still change. It therefore awaits the changes within it too.
 Result<Lookup::Reply> NameRecords::serve(Call& call, Lookup& op) {
+  // The outcome may be waiting for the lagging brick that this lookup lets its client leave.
+  if (op.xdata.contains(lag::pending)) return next(call, op);
   const std::optional<Name> wanted =
       op.loc.is_named() ? std::optional(name_of(op.loc)) : std::nullopt;
   const Access access = wanted ? Access::to_names : Access::to_object;
   Gfid object = wanted ? Gfid::null() : op.loc.gfid();
   const bool knows_records = table_.has_session(call.client);
+  if (!knows_records) older_clients_.try_emplace(call.client.get(), call.client);
   const Selector is_shown = [&](const Undo& undo, bool has_owner) {
     return undo.has_object(object) ||
            (wanted && (undo.has_name(*wanted) || undo.effect.before == wanted->directory)) ||

@@ -10,6 +10,8 @@
 #include <mutex>
 #include <span>
 
+#include "core/lane.h"
+#include "core/reached.h"
 #include "protocol/crc32c.h"
 #include "protocol/encoding/fields.h"
 
@@ -17,6 +19,7 @@ namespace ashlar::name_votes {
 namespace {
 
 constexpr std::size_t reserved_bytes = std::size_t{128} << 10;
+constexpr Nanos recreate_interval = std::chrono::seconds(30);
 
 std::uint32_t checksum_of(std::string_view bytes) {
   return crc32c(std::as_bytes(std::span(bytes)), 0);
@@ -30,13 +33,7 @@ Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
   paths_ = {path_prefix + "0", path_prefix + "1"};
   Entries entries;
   for (std::size_t i = 0; i < files_.size(); ++i) {
-    TRY(const std::vector<std::byte> content, offload_brief([&] {
-          const std::string& path = paths_[i];
-          struct stat st{};
-          const auto size =
-              static_cast<std::size_t>(::stat(path.c_str(), &st) == 0 ? st.st_size : 0);
-          return files_.at(i).open(AT_FDCWD, path.c_str(), std::max(size, reserved_bytes), true);
-        }));
+    TRY(const std::vector<std::byte> content, open_file(i));
     Header found;
     std::memcpy(&found, content.data(), sizeof found);
     if (found.epoch_digest != header_.epoch_digest || found.generation <= header_.generation)
@@ -48,13 +45,30 @@ Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
   return entries;
 }
 
-Result<Void> RecordLog::remove() const {
-  return offload_brief([&]() -> Result<Void> {
-    for (const std::string& path : paths_)
+Result<std::vector<std::byte>> RecordLog::open_file(std::size_t number) {
+  return offload_brief([&] {
+    const char* path = paths_.at(number).c_str();
+    struct stat st{};
+    const auto size = static_cast<std::size_t>(::stat(path, &st) == 0 ? st.st_size : 0);
+    return files_.at(number).emplace().open(AT_FDCWD, path, std::max(size, reserved_bytes), true);
+  });
+}
+
+/// The older file goes first, so that a crash cannot leave it in force.
+Result<Void> RecordLog::remove_files() {
+  TRY_VOID(offload_brief([&]() -> Result<Void> {
+    for (const std::uint64_t generation : {header_.generation + 1, header_.generation}) {
+      const std::string& path = paths_.at(generation % files_.size());
       if (::unlink(path.c_str()) != 0 && errno != ENOENT)
         return fail(last_errno(), {}, "cannot remove " + path + "; repair the file system");
+      files_.at(generation % files_.size()).reset();
+    }
     return Void{};
-  });
+  }));
+  reached("name records: the log is removed");
+  state_ = State::absent;
+  recreate_at_ = Lane::current().now() + recreate_interval;
+  return Void{};
 }
 
 std::string RecordLog::frame(const Entries& entries, std::uint64_t generation) const {
@@ -78,9 +92,9 @@ RecordLog::Entries RecordLog::parse(std::string_view bytes) const {
 }
 
 Errno RecordLog::write(std::uint64_t generation, std::size_t offset, std::string_view bytes) const {
-  return offload_brief([&] {
-    return files_.at(generation % files_.size()).write(offset, std::as_bytes(std::span(bytes)));
-  });
+  const std::optional<RecordFile>& file = files_.at(generation % files_.size());
+  return offload_brief(
+      [&] { return file ? file->write(offset, std::as_bytes(std::span(bytes))) : Errno::badf; });
 }
 
 /// The header comes last, so a crash leaves the previous file in force. Each write ends with an
@@ -99,17 +113,28 @@ Errno RecordLog::rewrite() {
   return Errno::ok;
 }
 
+Errno RecordLog::store(const Entries& added) {
+  if (state_ == State::absent)
+    for (std::size_t i = 0; i < files_.size(); ++i)
+      if (const auto opened = open_file(i); !opened) return opened.error().code;
+  const std::string bytes = frame(added, header_.generation);
+  const std::size_t offset = std::exchange(end_, end_ + bytes.size());
+  if (state_ != State::complete || end_ >= limit_) return rewrite();
+  return write(header_.generation, offset, bytes + '\0');
+}
+
 Result<Void> RecordLog::flush() {
   const std::lock_guard lock(writing_);
-  if (unwritten_.empty() && !needs_rewrite_) return Void{};
-  const std::string bytes = frame(std::exchange(unwritten_, {}), header_.generation);
-  const std::size_t offset = std::exchange(end_, end_ + bytes.size());
-  const Errno code = needs_rewrite_ || end_ >= limit_
-                         ? rewrite()
-                         : write(header_.generation, offset, bytes + '\0');
-  needs_rewrite_ = code != Errno::ok;
-  if (needs_rewrite_) return fail(code, {}, "cannot write the records of changed names");
-  return Void{};
+  const Entries added = std::exchange(unwritten_, {});
+  if (state_ == State::complete && added.empty()) return Void{};
+  if (state_ == State::absent && Lane::current().now() < recreate_at_) return Void{};
+  if (state_ == State::incomplete) return remove_files();
+  const Errno code = store(added);
+  if (code != Errno::ok && state_ != State::absent)
+    log_.warning("cannot write {}: {}; the brick keeps its records in memory until it can",
+                 paths_.front(), describe(code));
+  state_ = code == Errno::ok ? State::complete : State::incomplete;
+  return code == Errno::ok ? Void{} : remove_files();
 }
 
 }  // namespace ashlar::name_votes

@@ -23,7 +23,21 @@ Result<Void> RecordTable::load(const std::string& brick_directory) {
   TRY(const std::string epoch, names_.cache_epoch());
   const std::string path =
       fmt::format("{}/.glusterfs/unlink/{}", brick_directory, held_files::log_prefix);
-  TRY(const RecordLog::Entries entries, file_.open(path, epoch, owner_.lane().random() | 1));
+  const Result<Void> loaded = read_log(path, epoch);
+  if (loaded) return Void{};
+  log_.warning("cannot use {}*: {}; the other bricks decide the changes that were under way", path,
+               describe(loaded.error()));
+  while (!pending_.empty()) finish(RecordPtr(pending_.begin()->second));
+  records_.clear();
+  file_.start_anew(owner_.lane().random() | 1);
+  // A brick on a read-only file system still serves reads. Each change repeats the attempt.
+  if (const Result<Void> removed = file_.flush(); !removed)
+    log_.error("the brick rejects changes of names: {}", describe(removed.error()));
+  return Void{};
+}
+
+Result<Void> RecordTable::read_log(const std::string& path, const std::string& cache_epoch) {
+  TRY(const RecordLog::Entries entries, file_.open(path, cache_epoch, owner_.lane().random() | 1));
   for (const std::string& entry : entries) {
     std::optional<Record> record = decode<Record>(entry);
     if (!record) return fail(Errno::inval, owner_.name(), "a record has an unknown format");
@@ -35,12 +49,6 @@ Result<Void> RecordTable::load(const std::string& brick_directory) {
     TRY_VOID(hold_file(*record));
   }
   return file_.flush();
-}
-
-Result<Void> RecordTable::discard() {
-  while (!pending_.empty()) finish(RecordPtr(pending_.begin()->second));
-  records_.clear();
-  return file_.remove();
 }
 
 RecordLog::Entries RecordTable::snapshot() const {

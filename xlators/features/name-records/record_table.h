@@ -15,9 +15,8 @@ class RecordTable {
   RecordTable(Xlator& owner, const LocalNames& names, const Log& log)
       : owner_(owner), names_(names), log_(log) {}
 
+  /// Starts without records, and under a new ID, if the log is unusable.
   Result<Void> load(const std::string& brick_directory);
-  /// Drops all records after a failed load(), so that no later start applies them.
-  Result<Void> discard();
 
   /// Returns the client's session, which the first call begins.
   Session session_of(const ClientPtr& client);
@@ -50,6 +49,7 @@ class RecordTable {
     std::uint64_t ended_below = 0;
   };
 
+  Result<Void> read_log(const std::string& path, const std::string& cache_epoch);
   std::uint64_t number_of(Client* client) const;
   RecordLog::Entries snapshot() const;
   void store(const RecordPtr& record);
@@ -60,7 +60,7 @@ class RecordTable {
   Xlator& owner_;
   const LocalNames& names_;
   const Log& log_;
-  RecordLog file_{[this] { return snapshot(); }};
+  RecordLog file_{[this] { return snapshot(); }, log_};
   std::map<ChangeId, RecordPtr> records_, pending_;
   std::map<std::uint64_t, Peer> peers_;  ///< By the number of the session.
   std::uint64_t rollbacks_ = 0;

@@ -4,9 +4,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "core/graph.h"
 #include "core/process.h"
 #include "core/report.h"
 #include "core/usable_space.h"
+#include "protocol/brick/held_files.h"
 #include "protocol/brick/own_damage.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
@@ -64,19 +66,21 @@ Result<Void> Posix::init() {
   std::optional<std::uint32_t> generation;
   if (options.has_checksums) generation = static_cast<std::uint32_t>(lane().random());
   Result<std::unique_ptr<Brick>> brick = offload([&] {
-    return Brick::open({.name = name(),
-                        .directory = options.directory,
-                        .volume_id = options.volume_id,
-                        .boot_id = boot,
-                        .mandate_attribute = options.mandate_attribute,
-                        .uid = options.brick_uid,
-                        .gid = options.brick_gid,
-                        .checksum_generation = generation,
-                        .now_s = [own = &lane()] { return own->wall_time().sec; },
-                        .has_gfid2path = options.gfid2path,
-                        .has_pgfid = options.update_link_count_parent,
-                        .may_hold_files = options.has_atomic_names},
-                       log_);
+    return Brick::open(
+        {.name = name(),
+         .directory = options.directory,
+         .volume_id = options.volume_id,
+         .boot_id = boot,
+         .mandate_attribute = options.mandate_attribute,
+         .uid = options.brick_uid,
+         .gid = options.brick_gid,
+         .checksum_generation = generation,
+         .now_s = [own = &lane()] { return own->wall_time().sec; },
+         .has_gfid2path = options.gfid2path,
+         .has_pgfid = options.update_link_count_parent,
+         .may_hold_files =
+             std::ranges::count(graph().spec(), held_files::holder_type, &XlatorSpec::type) > 0},
+        log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);

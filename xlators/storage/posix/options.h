@@ -16,7 +16,6 @@ struct Options {
   bool mandate_attribute = true;
   bool export_statfs_size = true;
   bool background_unlink = false;
-  bool has_atomic_names = false;
   Seconds janitor_sleep{10};
   bool linux_aio = false;
   bool linux_io_uring = false;
@@ -101,8 +100,6 @@ struct Options {
       key("max-hardlinks", &Options::max_hardlinks, "Links of one file; 0 for any number"),
       key("fips-mode-rchecksum", &Options::fips_mode_rchecksum, "rchecksum by SHA-256, not MD5"),
       key("ctime", &Options::ctime, "Keep clients' times in trusted.glusterfs.mdata"),
-      key("ashlar.atomic-names", &Options::has_atomic_names,
-          "For tests: load features/name-records"),
       key("ashlar.bitrot", &Options::has_checksums, "Keep and verify a checksum for each block"),
       key("ashlar.scrub-paused", &Options::is_scrub_paused, "Pause the scrubber"),
       key("ashlar.scrub-throttle", &Options::scrub_throttle, "How fast the scrubber reads")

@@ -1,6 +1,7 @@
 // Decides a change of names with Paxos, in which the bricks are the acceptors.
 #include "xlators/cluster/common/names/name_agreement.h"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 
@@ -8,14 +9,24 @@
 #include "xlators/cluster/common/failed_change.h"
 
 namespace ashlar::cluster {
+namespace {
 
-void NameAgreement::enable(bool collects) {
-  const ChildSet half = ChildSet::first_of(group_.size() / 2);
-  if (rules_.is_quorum(half) && rules_.is_quorum(group_.all() - half)) return;
+constexpr Nanos collection_interval = std::chrono::minutes(1);
+
+}  // namespace
+
+void NameAgreement::set_recording(bool is_on) {
+  is_recording_ = is_on;
+  if (!is_on || std::exchange(group_.undecided_names, this) != nullptr) return;
+  // Until its next request, the bricks would report this client as one of an older release.
+  for (const std::size_t child : nursery_.is_closing() ? ChildSet() : group_.up())
+    nursery_.spawn([this, child] { (void)session_with(child); });  // a lost connection needs none
+}
+
+void NameAgreement::start_collecting() {
   group_.undecided_names = this;
-  if (!collects) return;
   nursery_.spawn([this] {
-    while (this_fiber::sleep_for(std::chrono::minutes(1)) != Wake::canceled) collect();
+    while (this_fiber::sleep_for(collection_interval) != Wake::canceled) collect();
   });
 }
 
@@ -49,8 +60,9 @@ NameAnswers NameAgreement::propose(const name_votes::Proposal& proposal) {
     const Result<name_votes::Session> session = session_with(child);
     if (!session) return std::nullopt;
     if (session->log == 0) return name_votes::Answer{};
-    return name_votes::find<name_votes::Answer>(
-        xdata_of(send(child, name_votes::propose_ipc, proposal)));
+    const Result<Ipc::Reply> reply = send(child, name_votes::propose_ipc, proposal);
+    links_.at(child).is_read_only = !reply && reply.error() == Errno::perm;
+    return name_votes::find<name_votes::Answer>(xdata_of(reply));
   });
 }
 
@@ -86,7 +98,7 @@ Result<name_votes::Outcome> NameAgreement::run_ballot(const name_votes::Change& 
   }
   if (!rules_.is_quorum(promises.granted)) return Outcome::undecided;
   const Outcome chosen = promises.choose();
-  // Whoever first proposes a commit records the blame.
+  // The client that first proposes a commit records the blame.
   if (chosen == Outcome::committed && promises.latest.ballot == 0 && promises.effect &&
       promises.done != group_.all()) {
     reached("names: a change is committed without one of its bricks");
@@ -118,18 +130,37 @@ Result<name_votes::Outcome> NameAgreement::settle(const name_votes::Change& chan
   return outcome;
 }
 
-Result<bool> NameAgreement::resolve(const Error& refusal, std::string& previous) {
+/// A client with a read-only grant has no vote. It repeats its request until a client that may
+/// write, or the self-heal daemon, has decided. Suspends.
+Result<Void> NameAgreement::await_other_client(Nanos since) const {
+  constexpr Nanos retry_interval = std::chrono::milliseconds(500);
+  if (group_.lane().now() - since < 2 * collection_interval &&
+      this_fiber::sleep_for(retry_interval) != Wake::canceled)
+    return Void{};
+  return group_.raise(Errno::notconn,
+                      "a read-only client cannot decide an interrupted change of names; start the "
+                      "self-heal daemon, or look the name up on a client that may write");
+}
+
+Result<bool> NameAgreement::resolve(const Error& refusal, Rejection& previous) {
   const auto changes =
       name_votes::find<std::vector<name_votes::Change>>(refusal.xdata, name_votes::undecided_key);
   if (!changes) return false;
   if (changes->empty()) return true;
-  if (const std::string listed = name_votes::encode(*changes);
-      std::exchange(previous, listed) == listed)
-    return group_.raise(Errno::notconn, "a brick cannot roll back a change of names; see its log");
+  const auto is_read_only = [this] { return std::ranges::any_of(links_, &Link::is_read_only); };
+  std::string listed = name_votes::encode(*changes);
+  if (listed == previous.changes) {
+    if (!is_read_only())
+      return group_.raise(Errno::notconn,
+                          "a brick cannot roll back a change of names; see its log");
+    TRY_VOID(await_other_client(previous.first_at));
+    return true;
+  }
+  previous = {.changes = std::move(listed), .first_at = group_.lane().now()};
   reached("names: a request decides an interrupted change");
   const auto settle_one = [this](const name_votes::Change& change) { return settle(change); };
   for (const Result<Outcome>& outcome : parallel(*changes, settle_one))
-    if (!outcome) return group_.raise(Errno::notconn, describe(outcome.error()));
+    if (!outcome && !is_read_only()) return group_.raise(Errno::notconn, describe(outcome.error()));
   return true;
 }
 

@@ -25,14 +25,17 @@ class NameAgreement final : public UndecidedNames {
   NameAgreement(ChildGroup& group, Nursery& nursery, Rules rules)
       : group_(group), nursery_(nursery), rules_(std::move(rules)) {}
 
-  /// Does nothing unless the quorums overlap. `collects` makes this process remove the records that
-  /// other clients have left behind.
-  void enable(bool collects);
+  /// Sets whether the bricks record the changes of this client. Each quorum of such a change must
+  /// be a quorum by the Rules. A client that has once recorded changes keeps deciding those that it
+  /// meets, because the bricks expect that of its connections.
+  void set_recording(bool is_on);
+  /// Makes this process decide and remove the records that other clients have left behind.
+  void start_collecting();
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
   void catch_up();
 
   void prepare(std::size_t child, Dict& xdata, bool concerns_names) override;
-  Result<bool> resolve(const Error& refusal, std::string& previous) override;
+  Result<bool> resolve(const Error& refusal, Rejection& previous) override;
 
  private:
   friend class NameAttempt;
@@ -43,6 +46,7 @@ class NameAgreement final : public UndecidedNames {
     std::uint32_t connection = 0;  ///< The ChildGroup::Child::session to which `session` belongs.
     name_votes::Session session;   ///< Zero if the brick keeps no records.
     std::vector<name_votes::Decision> unsent;
+    bool is_read_only = false;  ///< The brick has denied the last proposal.
   };
   /// An own change whose outcome the bricks have yet to confirm.
   struct Ended {
@@ -64,6 +68,7 @@ class NameAgreement final : public UndecidedNames {
   ChildSet notify(const name_votes::Notice& notice);
   Result<Outcome> run_ballot(const name_votes::Change& change, std::uint64_t& highest);
   Result<Outcome> settle(const name_votes::Change& change);
+  Result<Void> await_other_client(Nanos since) const;
 
   // record_removal.cc
   void end(const name_votes::Change& change, ChildSet targets, Outcome outcome);
@@ -77,6 +82,7 @@ class NameAgreement final : public UndecidedNames {
   std::array<Link, children_max> links_;
   std::set<name_votes::ChangeId> settling_;
   Condition changed_;
+  bool is_recording_ = false;
 
   std::uint64_t next_sequence_ = 0;
   std::set<std::uint64_t> running_;  ///< The sequences of the own changes that have not ended.

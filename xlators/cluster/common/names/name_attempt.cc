@@ -11,7 +11,7 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
       group_(agreement.group_),
       targets_(targets),
       connections_(group_.sessions()) {
-  if (group_.undecided_names == nullptr) return;
+  if (!agreement.is_recording_) return;
   std::vector<name_votes::Session> sessions(group_.size());
   for (const std::size_t child : targets) {
     // A child that is lost here has no session in the change, and so rejects it.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <mutex>
+#include <span>
 
 #include "core/reached.h"
 #include "xlators/cluster/common/names/name_agreement.h"
@@ -21,13 +22,29 @@ void NameAgreement::end(const name_votes::Change& change, ChildSet targets, Outc
     nursery_.spawn([this] { report_while_needed(); });
 }
 
-/// Other clients may be waiting for an outcome, but nothing waits for the removal of a record.
+/// Other clients may be waiting for an outcome that no later request has carried, but nothing waits
+/// for the removal of a record. A busy client therefore sends few reports.
 void NameAgreement::report_while_needed() {
   constexpr Nanos outcome_delay = std::chrono::milliseconds(20);
   constexpr Nanos removal_delay = std::chrono::seconds(1);
+  constexpr std::size_t batch_max = 256;
+  const auto is_unsent = [this](const Ended& one) {
+    return one.decision.outcome != Outcome::committed ||
+           std::ranges::any_of(links_, [&](const Link& link) {
+             return std::ranges::count(link.unsent, one.decision.id, &name_votes::Decision::id) > 0;
+           });
+  };
   while ((!ended_.empty() || !obsolete_.empty()) && !this_fiber::stopping()) {
-    changed_.wait_until([this] { return !ended_.empty(); }, group_.lane().now() + removal_delay);
-    this_fiber::sleep_for(outcome_delay);
+    const Nanos due_at = group_.lane().now() + removal_delay;
+    for (std::size_t sent = 0; sent < batch_max && group_.lane().now() < due_at;) {
+      changed_.wait_until([&] { return ended_.size() > sent; }, due_at);
+      const std::size_t waiting = ended_.size();
+      if (this_fiber::sleep_for(outcome_delay) == Wake::canceled) break;
+      // catch_up() may have reported meanwhile.
+      const auto overdue = std::span(ended_).first(std::min(waiting, ended_.size()));
+      if (sent >= overdue.size() || std::ranges::any_of(overdue.subspan(sent), is_unsent)) break;
+      sent = overdue.size();
+    }
     report();
   }
   has_reporter_ = false;

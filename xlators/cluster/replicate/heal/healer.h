@@ -236,7 +236,7 @@ class Healer final : public HealWork {
   Result<Void> heal_names_in_dirty_directories(const Call& caller, const RenamedFile& renamed);
   Result<std::set<Gfid>> dirty_directories(Call& call, ChildSet children);
 
-  // in_doubt.cc
+  // classic/in_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
   ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
                                ChildSet sources);

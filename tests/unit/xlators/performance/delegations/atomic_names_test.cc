@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "protocol/brick/salvage.h"
+#include "protocol/cluster/lag.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -13,10 +14,6 @@ class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterf
  public:
   /// Runs `body` with the clients "a" and "b", and the files d/new and d/old.
   void run_with_files(const std::function<void(App&, App&)>& body) {
-    adapt_brick = [](GraphSpec& spec) {
-      spec.front().options["ashlar.atomic-names"] = "on";
-      add_implicit_xlators(spec, Arguments{});
-    };
     adapt_client = [this, add_taps = adapt_client](GraphSpec& spec) {
       for (XlatorSpec& one : spec)
         if (one.type == "cluster/replicate" || one.type == "cluster/disperse")
@@ -197,17 +194,50 @@ TEST_P(AtomicNamesTest, AChangeThatAnOlderClientHasSeenIsNotRolledBack) {
   });
 }
 
-TEST_P(AtomicNamesTest, ABrickThatCannotOpenItsLogServesWithoutRecords) {
-  run_with_files([&](App& a, App&) {
+TEST_P(AtomicNamesTest, ABrickThatCannotWriteItsLogKeepsTheRecordsInMemoryUntilItCan) {
+  run_with_files([&](App& a, App& b) {
     const std::string log = volume.bricks[0].path + "/.glusterfs/unlink/name-records.0";
     stop_brick(0);
     std::filesystem::remove(log);
     std::filesystem::create_symlink("elsewhere", log);
     start_brick(0);
     this_fiber::sleep_for(15s);
-    a.send(replacement(a));
-    EXPECT_EQ(total("records"), 0U);
-    EXPECT_FALSE(std::filesystem::exists(volume.bricks[0].path + "/d/new"));
+    interrupt(a, replacement(a));
+    EXPECT_FALSE(std::filesystem::exists(log));
+    this_fiber::sleep_for(30s);
+    b.mkdir(b.name("later"));
+    restart_bricks();
+    EXPECT_EQ(b.names("d"), (Names{"new", "old"}));
+    EXPECT_EQ(total("rollbacks"), last());
+  });
+}
+
+TEST_P(AtomicNamesTest, TheCheckBeforeLeavingALaggingBrickDoesNotWaitForAnOutcome) {
+  run_with_files([&](App& a, App& b) {
+    Lookup check{.loc = Loc::of(b.at("d/new").inode)};
+    check.xdata.set_int(lag::pending, 1);
+    interrupt(a, replacement(a));
+    Call call;
+    EXPECT_TRUE(static_cast<Xlator&>(tap(b, 0)).fop(call, check));
+  });
+}
+
+TEST_P(AtomicNamesTest, AClientWithoutAVoteWaitsUntilAnotherHasDecided) {
+  run_with_files([&](App& a, App& b) {
+    App reader = mount("reader", "off");
+    const Loc name = reader.name("d/new");
+    EXPECT_EQ(reader.names("d"), (Names{"new", "old"}));
+    for (std::size_t brick = 0; brick <= last(); ++brick) {
+      tap(reader, brick).failing_fop = Ipc::name;
+      tap(reader, brick).failure = Errno::perm;
+    }
+    interrupt(a, replacement(a));
+    Nursery waiting;
+    waiting.spawn([&] { EXPECT_TRUE(reader.attempt(Lookup{.loc = name})); });
+    this_fiber::sleep_for(20s);
+    EXPECT_EQ(total("pending"), last());
+    EXPECT_EQ(b.error_of("d/new"), Errno::ok);
+    waiting.join();
   });
 }
 

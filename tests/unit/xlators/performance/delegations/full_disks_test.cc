@@ -59,7 +59,16 @@ class PartialMkdirTest : public TappedVolumeTest, public testing::WithParamInter
 };
 INSTANTIATE_TEST_SUITE_P(Layouts, PartialMkdirTest, testing::Values("replica3", "2x3", "4+2"));
 
-TEST_P(PartialMkdirTest, TheErrorSaysThatTheOutcomeIsUnknown) {
+TEST_P(PartialMkdirTest, AFailedMkdirIsRolledBack) {
+  after_mkdirs([&](App& app) {
+    for (const Error& error : errors) EXPECT_EQ(error.code, Errno::nospc);
+    for (const std::string name : {"a", "b", "c", "d"})
+      EXPECT_EQ(app.error_of(name), std::ranges::count(made, name) > 0 ? Errno::ok : Errno::noent);
+  });
+}
+
+TEST_P(PartialMkdirTest, WithoutRecordsTheErrorSaysThatTheOutcomeIsUnknown) {
+  volume.options["cluster.atomic-names"] = "off";
   after_mkdirs([&](App&) {
     for (const Error& error : errors)
       EXPECT_TRUE(error == Errno::notconn || error == Errno::io) << describe(error);

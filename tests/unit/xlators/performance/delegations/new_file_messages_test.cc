@@ -99,6 +99,7 @@ TEST_P(SetMessagesTest, TheLastMessageClosesTheFileOnTheBricks) {
     this_fiber::sleep_for(50ms);
     const Gfid gfid = app.stat("f").gfid;
     app.send(Unlink{.loc = app.name("f")});
+    this_fiber::sleep_for(50ms);  // until the bricks know that the removal is committed
     // A brick keeps a removed file here for as long as it is open.
     for (const Brick& brick : volume.bricks)
       EXPECT_NE(::access((brick.path + "/.glusterfs/unlink/" + gfid.text()).c_str(), F_OK), 0);

@@ -1,5 +1,5 @@
 // Resolves entries left by an interrupted operation: matching replicas decide whether to roll
-// forward or back.
+// forward or back. Only a change without records (features/name-records) leaves such entries.
 #include "core/reached.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/listing.h"

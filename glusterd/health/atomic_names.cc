@@ -1,0 +1,33 @@
+// The configuration of a set, its bricks and its clients can each rule out atomic changes of names.
+#include "glusterd/health/atomic_names.h"
+
+#include <fmt/format.h>
+
+#include "glusterd/health/volume_health.h"
+#include "glusterd/state/write_quorum.h"
+
+namespace ashlar::glusterd {
+
+std::string why_names_are_not_atomic(const Volume& volume, const std::vector<PoolMember>& members,
+                                     std::span<const Brick> set) {
+  if (volume.type != VolumeType::replicate && volume.type != VolumeType::disperse) return "";
+  const auto is_on = [&](const char* key) {
+    return parse_boolean(effective_value(volume, key)) == true;
+  };
+  if (!volume.thin_arbiters.empty()) return "the volume has a thin arbiter";
+  if (!is_on("cluster.atomic-names")) return "cluster.atomic-names is off";
+  if (is_on("features.trash")) return "features.trash is on";
+  if (2 * write_quorum(volume) <= std::ssize(set))
+    return "cluster.quorum-type does not require a majority of the replicas";
+  std::string older_client;
+  for (const Brick& brick : set) {
+    const BrickReport report = find_brick_report(members, volume, brick);
+    if (report.state == "online" && !report.keeps_name_records)
+      return fmt::format("brick {} runs a release before 0.4.0", brick_name(brick));
+    if (!report.older_clients.empty()) older_client = report.older_clients.front();
+  }
+  if (older_client.empty()) return "";
+  return fmt::format("a {} runs GlusterFS or a release before 0.4.0", older_client);
+}
+
+}  // namespace ashlar::glusterd
