@@ -18,6 +18,7 @@ if not minimal
   subdir('clone')
   subdir('journal')
   subdir('check')
+  subdir('heal-path')
   subdir('recycle')
   subdir('snapview-server')
   subdir('libgfapi')

@@ -187,6 +187,7 @@ void VolfileFollower::on_newer_generation(const Dict& report) {
   reporting_host_ = report.get_text(generation::host).value_or("");
   if (!is_outdated()) return;
   log_.info("a brick on {} reports that the volume's bricks have changed", reporting_host_);
+  if (hooks_.outdated) hooks_.outdated();
   if (source_ != nullptr) source_->seek(reported_, reporting_host_);
   if (!changing_.is_locked()) hold_requests(generation::grace);
 }

@@ -28,6 +28,8 @@ class VolfileFollower {
     /// Makes new requests wait until this time, or until `move_files` has switched graphs. A later
     /// call replaces the time.
     std::function<void(Nanos until)> hold_requests;
+    /// Runs when a brick reports that the volfile is outdated. It must not suspend.
+    std::function<void()> outdated;
   };
   enum class Bricks : std::uint8_t { unknown, up, down };
 

@@ -13,7 +13,7 @@ endif
 
 # Without main(), for the tests.
 glusterfsd_lib = static_library('ashlar-glusterfsd',
-  'brick_spans.cc', 'command_line.cc', 'heap_use.cc', 'service.cc', 'statedump_directory.cc',
+  'brick_spans.cc', 'command_line.cc', 'heap_use.cc', 'path_healer.cc', 'service.cc', 'statedump_directory.cc',
   'admin/brick_bitrot.cc', 'admin/brick_files.cc', 'admin/brick_ops.cc', 'admin/brick_profile.cc', 'admin/brick_status.cc',
   'admin/heal_index.cc', 'admin/heal_info.cc', 'admin/heal_ops.cc', 'admin/heal_split_brain.cc', 'admin/rebalance_ops.cc',
   'admin/lost_brick.cc', 'admin/quota_ops.cc', 'admin/snapshot_ops.cc',
@@ -21,6 +21,7 @@ glusterfsd_lib = static_library('ashlar-glusterfsd',
   'restart/control_server.cc', 'restart/description.cc', 'restart/state_files.cc', 'restart/succession.cc',
   'restart/supervisor.cc',
   places_h,
+  cpp_args: '-DASHLAR_HEAL_PATH_PROGRAM="@0@"'.format(get_option('prefix') / get_option('libexecdir') / 'ashlar/heal-path'),
   override_options: jumbo,
   dependencies: [allocator_dep, volfile_source_dep, fuse_bridge_dep, json_bytes_dep, mount_control_dep])
 glusterfsd_dep = declare_dependency(link_with: glusterfsd_lib,

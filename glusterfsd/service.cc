@@ -71,6 +71,16 @@ VolfileFollower::Hooks Service::hooks() {
   made.hold_requests = [this](Nanos until) {
     if (bridge_) bridge_->hold_requests(until);
   };
+  // glusterd replaces an outdated process of geo-replication, but not if it has missed a change
+  // that was undone later. It does restart a process that has ended. The delay lets glusterd act
+  // first, and ends while the bricks are still connected.
+  made.outdated = [this] {
+    if (arguments_.process_name != "georep" || nursery_.is_closing()) return;
+    nursery_.spawn([this] {
+      if (this_fiber::sleep_for(generation::grace / 2) != Wake::canceled)
+        end("the volume's bricks have changed");
+    });
+  };
   return made;
 }
 
@@ -91,6 +101,7 @@ int Service::run() {
 Result<Void> Service::bring_up() {
   TRY(std::string volfile, source_.first());
   TRY_VOID(follower_.start(std::move(volfile), source_.pinned_id()));
+  path_healer_.attach(follower_.graph()->top(), arguments_);
   follow_tracing();
   if (!arguments_.socket_file.empty()) {
     BrickOps::Process process{.brick = arguments_.brick_name,
@@ -221,6 +232,7 @@ void Service::shut_down() {
     bridge_->close();
   }
   nursery_.close();
+  path_healer_.stop();
   if (brick_ops_) brick_ops_->stop();
   follower_.stop();
 }

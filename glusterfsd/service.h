@@ -11,6 +11,7 @@
 #include "core/real_lane.h"
 #include "glusterfsd/admin/brick_ops.h"
 #include "glusterfsd/brick_spans.h"
+#include "glusterfsd/path_healer.h"
 #include "glusterfsd/restart/control_server.h"
 #include "glusterfsd/restart/succession.h"
 #include "xlators/mount/fuse/fuse_bridge.h"
@@ -59,6 +60,7 @@ class Service {
   XlatorLoader loader_;
   VolfileSource source_;
   BrickSpans spans_;
+  PathHealer path_healer_{lane_};
   VolfileFollower follower_;
   std::unique_ptr<FuseBridge> bridge_;
   std::unique_ptr<ControlServer> control_;

@@ -47,7 +47,7 @@ bool have_same_bricks(const GraphSpec& one, const GraphSpec& other) {
 
 Result<Void> run_graph(Lane& lane, const std::string& volume, const Tool& tool,
                        const GraphWork& work) {
-  Arguments arguments{.volfile_servers = {"localhost"},
+  Arguments arguments{.volfile_servers = {tool.server},
                       .volfile_id = volume,
                       .volume_name = volume + "-dht",
                       .process_name = tool.name};

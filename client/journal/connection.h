@@ -16,6 +16,7 @@ struct Tool {
   std::string purpose;  ///< Completes "only root may ...".
   LogLevel log_level = LogLevel::warning;
   bool loads_shard = false;
+  std::string server = "localhost";  ///< An address of this node.
 };
 /// Asks glusterd, and fails unless the volume still has the bricks of the graph. Suspends.
 using ConfirmGraph = std::function<Result<Void>()>;

@@ -249,6 +249,29 @@ def test_another_node_takes_over_from_a_lost_one(box):
     session.assert_equal()
 
 
+@timeout(300)
+def test_a_node_misses_a_remove_brick_that_is_stopped_again(box):
+    authority, nodes, far = Authority(box), make_pool(box, 3), box.node()
+    for node in (*nodes, far):
+        authority.equip(node)
+    secondary = PoolVolume.across(nodes, name="copy")
+    secondary.node = nodes[2]  # The worker uses the receiver of this node.
+    session = Session(Volume.create(far, "data"), secondary)
+    session.set_up()
+    session.assert_equal()
+    pid_file = nodes[2].file("/run/gluster/georep/copy.receiver.pid")
+    outdated = pid_file.read_text()
+    nodes[2].kill_glusterd()
+    leaving = ("volume", "remove-brick", "copy", f"{nodes[0].address}:{secondary.brick}")
+    nodes[0].gluster(*leaving, "start")
+    time.sleep(12)  # The new generation becomes overdue.
+    nodes[0].gluster(*leaving, "stop")
+    nodes[2].start_glusterd()
+    wait_for("a new receiver", lambda: pid_file.exists() and pid_file.read_text() not in ("", outdated), timeout_s=90)
+    (session.source / "after").write_text("the same bricks")
+    session.assert_equal()
+
+
 def test_promote_keeps_a_file_that_has_no_name(box):
     """The trash keeps a deleted file alive on the primary, so it stays parked like one in the middle of a rename."""
     session = Session.between_new_sites(box, {"options": (("features.trash", "on"),)})

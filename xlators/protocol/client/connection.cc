@@ -446,12 +446,14 @@ bool ProtocolClient::attempt_failed(const Error& error) {
   const bool is_refusal =
       error == Errno::acces || (error == Errno::noent && !options_.subdir_mount.empty());
   if (is_refusal && !was_ever_up_) {
+    if (why_lost_ == before) return true;
+    reported_down_ = true;
     log_.error("{}", describe(error));
     const char* remedy = error == Errno::acces
                              ? "; see auth.allow and auth.reject of the volume"
                              : "; mount the whole volume and make that directory first";
     notify_parents(AuthFailed{.reason = error.detail + remedy});
-    return false;
+    return error == Errno::noent;  // self-heal may still create the directory
   }
   if (!was_ever_up_ && !std::exchange(reported_down_, true)) {
     log_.warning("cannot reach brick {}: {}", options_.remote_subvolume, describe(error));

@@ -1,6 +1,7 @@
 // The brick's side of the handshake: SETVOLUME, authorization and fencing
 // (docs/internals/wire-protocol.md).
 #include <algorithm>
+#include <climits>
 
 #include "core/process.h"
 #include "core/report.h"
@@ -176,12 +177,14 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     answer.set_int(lag::is_stalled, 1);
     return raise(Errno::again, "the brick's disk is stalled");
   }
+  TRY_VOID(find_or_heal_subdir(*session));
+  // A handshake that the client has abandoned must not fence its next one.
+  if (!connection.is_open()) return raise(Errno::notconn, "the connection was lost meanwhile");
   session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
   session->mount_epoch = {text(dict, mount_keys::token.text),
                           dict.get_int(mount_keys::epoch).value_or(0)};
   TRY_VOID(fence_predecessors(*session));
-  TRY_VOID(find_subdir(*session));
   if (!connection.is_open() || connection.state<Session>())
     return raise(Errno::notconn, "the connection was lost or set up twice meanwhile");
   TRY_VOID(admit(connection, *session));  // the rules may have changed meanwhile
@@ -320,8 +323,6 @@ Result<Void> Server::find_subdir(Session& session) {
     rest.remove_prefix(1);
     const std::string_view part = rest.substr(0, rest.find('/'));
     if (part.empty()) break;
-    if (part == "." || part == "..")
-      return raise(Errno::inval, "subdir-mount must not contain . or ..");
     Call call{.client = session.client};
     Lookup lookup{.loc = Loc::of(at, part)};
     auto found = session.brick->fop(call, lookup);
@@ -333,6 +334,19 @@ Result<Void> Server::find_subdir(Session& session) {
   }
   if (!at->is_root()) session.subdir = at;
   return Void{};
+}
+
+/// A brick that is new or has been down can lack a directory of the volume. Suspends.
+/// errors  noent: the volume lacks it too · again: the client should treat the brick as down
+Result<Void> Server::find_or_heal_subdir(Session& session) {
+  const std::string& path = session.subdir_path;
+  if ((path + '/').contains("/./") || (path + '/').contains("/../"))
+    return raise(Errno::inval, "subdir-mount must not contain . or ..");
+  Result<Void> found = find_subdir(session);
+  if (found || !heal_path_ || path.size() >= PATH_MAX || !heal_path_(path)) return found;
+  if (find_subdir(session)) return Void{};
+  return raise(Errno::again,
+               "subdirectory " + path + " is not on this brick yet; see heal-path.log on its node");
 }
 
 }  // namespace ashlar::server

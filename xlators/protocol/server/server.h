@@ -10,6 +10,7 @@
 #include "core/connected_client.h"
 #include "core/graph.h"
 #include "core/xlator.h"
+#include "protocol/brick/path_heal.h"
 #include "protocol/cluster/generation.h"
 #include "rpc/server.h"
 #include "rpc/shm/link.h"
@@ -58,7 +59,10 @@ class HandshakeProgram final : public Program {
 /// Place    top of a brick graph; one child, the brick.
 /// Promise  a client's fds and leases are released when its connection ends, and so are its locks,
 ///          except for those with lock_keys::keep.
-class Server final : public Xlator, public ClientSource, public admission::Enforcer {
+class Server final : public Xlator,
+                     public ClientSource,
+                     public admission::Enforcer,
+                     public path_heal::Requester {
  public:
   using Options = server::Options;
   Server(Setup setup, Options options);
@@ -72,6 +76,7 @@ class Server final : public Xlator, public ClientSource, public admission::Enfor
   std::vector<ConnectedClient> connected_clients() const override;
   const admission::Rules& rules() const override { return rules_; }
   std::vector<Visitor> visitors() const override;
+  void set_path_healer(Healer healer) override { heal_path_ = std::move(healer); }
   using Xlator::fop;
   /// Answers qos::counters. The requests of clients do not pass here.
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
@@ -130,6 +135,7 @@ class Server final : public Xlator, public ClientSource, public admission::Enfor
   Result<Void> check_place(const Session& session) const;
   void disconnect_misplaced_clients();
   Result<Void> find_subdir(Session& session);
+  Result<Void> find_or_heal_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
   bool authorize(Connection& connection, Session& session, std::string_view brick) const;
@@ -165,6 +171,7 @@ class Server final : public Xlator, public ClientSource, public admission::Enfor
   StallWatch stall_watch_{*this, nursery_, rpc_};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
   Seal seal_;
+  Healer heal_path_;  ///< Empty unless glusterd manages the volume.
   RequestLog request_log_;
   std::string volume_id_;
   std::string boot_id_;
