@@ -97,7 +97,8 @@ inline constexpr KeyName message_key{"ashlar.names.message"};
 inline constexpr KeyName change_key{"ashlar.names.change"};
 /// In any request: a list of Decision, ahead of the Notice that has them too.
 inline constexpr KeyName decided_key{"ashlar.names.decided"};
-/// In the error EBUSY: a list of Change. The client decides them, and repeats its request.
+/// In the error EBUSY: a list of Change. The client decides them, and repeats its request. In a
+/// LOOKUP: the brick answers without waiting for an outcome.
 inline constexpr KeyName undecided_key{"ashlar.names.undecided"};
 
 using encoding::Is;

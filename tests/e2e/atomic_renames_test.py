@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
-from lib.case import quick, timeout
+from lib.case import expect_errno, quick, timeout
 from lib.pool_faults import health
 from lib.rename_link import ADDRESS, OPTIONS, RenameLink
 from lib.shell import wait_for
@@ -181,6 +181,28 @@ def test_a_queue_with_an_arbiter_loses_and_doubles_no_job(box):
 @timeout(1200)
 def test_a_dispersed_queue_loses_and_doubles_no_job(box):
     run_queue(box, "disperse 6 redundancy 2", 6)
+
+
+def fill(path):
+    with path.open("wb", buffering=0) as file:
+        while True:
+            file.write(bytes(1 << 20))
+
+
+def test_a_deletion_from_a_full_volume_makes_room_at_once(box):
+    node = box.node()
+    for name, form, reserve in ("copies", "replica 3", "1"), ("fragments", "disperse 3", "0"):
+        volume = Volume(node, name, *(box.new_store(size_mib=64, kind="ext4") / "brick" for _ in range(3)))
+        node.gluster("volume", "create", name, *form.split(), *map(volume.brick_name, range(3)), "force")
+        volume.set("storage.reserve", reserve)
+        volume.start()
+        first, second = node.mount(node, name), node.mount(node, name)
+        for number in range(2):
+            write_synced(first / f"old{number}", "x" * (16 << 20))
+        for number, writer in enumerate((first, second)):
+            expect_errno(errno.ENOSPC, fill, first / f"filler{number}")
+            (first / f"old{number}").unlink()
+            write_synced(writer / f"new{number}", "y" * (2 << 20))
 
 
 @quick

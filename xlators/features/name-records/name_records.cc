@@ -248,7 +248,7 @@ Result<typename F::Reply> NameRecords::change(Call& call, F& op) {
 /// by the blame that an outcome can still change. It therefore awaits the changes within it too.
 Result<Lookup::Reply> NameRecords::serve(Call& call, Lookup& op) {
   // The outcome may be waiting for the lagging brick that this lookup lets its client leave.
-  if (op.xdata.contains(lag::pending)) return next(call, op);
+  if (op.xdata.contains(lag::pending) || op.xdata.erase(undecided_key)) return next(call, op);
   const std::optional<Name> wanted =
       op.loc.is_named() ? std::optional(name_of(op.loc)) : std::nullopt;
   const Access access = wanted ? Access::to_names : Access::to_object;

@@ -14,6 +14,7 @@
 #include "protocol/handshake_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/mount/epoch_keys.h"
+#include "protocol/names/name_votes.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/keys.h"
@@ -325,6 +326,7 @@ Result<Void> Server::find_subdir(Session& session) {
     if (part.empty()) break;
     Call call{.client = session.client};
     Lookup lookup{.loc = Loc::of(at, part)};
+    lookup.xdata.set_int(name_votes::undecided_key, 1);  // the client cannot decide a change yet
     auto found = session.brick->fop(call, lookup);
     if (!found || !found->stat.is_dir())
       return raise(Errno::noent, "subdirectory " + session.subdir_path +

@@ -99,6 +99,14 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
     if (op.loc.inode) record_change_of(*op.loc.inode, nullptr);
   }
   [[maybe_unused]] const std::uint64_t new_bytes = bytes_to_allocate(op);
+  if constexpr (std::same_as<F, Statfs>)
+    pending_frees_.await(lane().now() + std::chrono::seconds(1));
+  if constexpr (NewEntry<F> || AnyOf<F, Write, Put, Fallocate, Zerofill, CopyFileRange>) {
+    const auto lacks_room = [this, wanted = bytes_in_flight_ + new_bytes, &settings = *settings_] {
+      return brick_->salvage().lacks_room(wanted, settings);
+    };
+    if (!pending_frees_.empty() && offload_brief(lacks_room)) pending_frees_.await();
+  }
   if constexpr (WritesToDisk<F>) {
     const Shield shield;
     change_permits_.acquire();

@@ -71,8 +71,16 @@ OpenFile::~OpenFile() {
 }
 
 void Posix::track_unlinked(Inode& inode, Object& object) {
+  constexpr Nanos outcome_time = std::chrono::milliseconds(200);
   object.is_unlinked = true;
+  if (object.is_held) pending_frees_.add(inode.gfid(), outcome_time);
   if (inode.open_fds() == 0) released(inode, object, {});
+}
+
+void Posix::forget_unlinked(Object& object) {
+  object.is_unlinked = false;
+  fds_.drop(object);
+  if (object.is_dying) writeback_errors_.record_removal(object.gfid());
 }
 
 void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
@@ -81,9 +89,7 @@ void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
     if (descriptor) close_later(std::make_shared<const Descriptor>(std::move(descriptor)));
     return;
   }
-  object.is_unlinked = false;
-  fds_.drop(object);
-  if (object.is_dying) writeback_errors_.record_removal(object.gfid());
+  forget_unlinked(object);
   auto remove = [brick = brick_.get(), gfid = inode.gfid(), fd = std::move(descriptor)]() mutable {
     brick->release_unlinked(gfid);
     fd = Descriptor();

@@ -26,6 +26,7 @@
 #include "xlators/storage/posix/data/stream_meter.h"
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/entry/busy_names.h"
+#include "xlators/storage/posix/entry/pending_frees.h"
 #include "xlators/storage/posix/entry/removal_log.h"
 #include "xlators/storage/posix/entry/sorted_directories.h"
 #include "xlators/storage/posix/metadata/mdata.h"
@@ -435,6 +436,8 @@ class Posix final : public EveryFopXlator<Posix> {
   void track_unlinked(Inode& inode, Object& object);
   Result<Ipc::Reply> serve_held_files(const Ipc& op);
   Result<Void> purge_unlinked();
+  void forget_unlinked(Object& object);
+  void free_held(const InodePtr& inode);
   /// As clear_dying, for an object that was in the unlink directory.
   void clear_unlinked(Object& object) { object.is_dying = object.is_unlinked = false; }
   /// Closes all cached descriptors and forgets all inode numbers.
@@ -528,6 +531,7 @@ class Posix final : public EveryFopXlator<Posix> {
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;
+  PendingFrees pending_frees_;
   Semaphore change_permits_{changes_max};
   std::uint64_t bytes_in_flight_ = 0;  ///< The space that the running changes may allocate.
   std::unordered_map<ino_t, Object*> by_ino_;

@@ -15,17 +15,33 @@ Result<Ipc::Reply> Posix::serve_held_files(const Ipc& op) {
   if (!inode) return raise(Errno::inval, "the sender does not keep the inode of the held file");
   Object& object = object_of(*inode);
   object.is_held = op.op == held_files::hold_ipc;
-  if (object.is_held || !object.is_unlinked) return Ipc::Reply{};
-  if (!nursery_.is_closing())
-    nursery_.spawn([this, inode, &object] {
-      offload_brief([&] {
-        if (struct stat st{}; brick_->handle(object.gfid()).stat(st) != Errno::noent) return;
-        brick_->changes().remove(object.gfid());
-        brick_->undo_logs().remove(object.gfid());
-      });
-    });
-  track_unlinked(*inode, object);
+  if (object.is_held) return Ipc::Reply{};
+  if (object.is_unlinked && !nursery_.is_closing())
+    nursery_.spawn([this, inode] { free_held(inode); });
+  else
+    pending_frees_.remove(inode->gfid());
   return Ipc::Reply{};
+}
+
+/// Does what the removal of the last name has left out. An open file stays until it is closed.
+/// Suspends.
+void Posix::free_held(const InodePtr& inode) {
+  constexpr Nanos free_time = std::chrono::seconds(30);
+  Object& object = object_of(*inode);
+  const Gfid gfid = inode->gfid();
+  pending_frees_.add(gfid, free_time);
+  const bool is_unused = object.is_unlinked && !object.is_held && inode->open_fds() == 0;
+  SharedFd cached = is_unused ? object.fd : nullptr;  // its last close frees the blocks
+  if (is_unused) forget_unlinked(object);
+  offload_brief([&] {
+    if (struct stat st{}; brick_->handle(gfid).stat(st) == Errno::noent) {
+      brick_->changes().remove(gfid);
+      brick_->undo_logs().remove(gfid);
+    }
+    if (is_unused) brick_->release_unlinked(gfid);
+    cached.reset();
+  });
+  pending_frees_.remove(gfid);
 }
 
 Result<Void> Posix::purge_unlinked() {

@@ -153,21 +153,30 @@ void Salvage::make_room(std::uint64_t wanted_bytes, const Settings& settings) {
   evict_for(wanted_bytes + settings.reserve_bytes, settings.reserve_percent);
 }
 
+bool Salvage::lacks_room(std::uint64_t wanted_bytes, const Settings& settings) {
+  return lacks(wanted_bytes + settings.reserve_bytes, settings.reserve_percent);
+}
+
 /// The margins are for what no request announces: metadata, undo logs, the heal index, the change
 /// journal, and other users of the file system.
-void Salvage::evict_for(std::uint64_t wanted_bytes, double wanted_percent) {
+bool Salvage::lacks(std::uint64_t wanted_bytes, double wanted_percent) {
   constexpr std::uint64_t margin_bytes_min = 32 << 20, margin_inodes = 1024;
+  const Result<struct statvfs> disk = measure();
+  if (!disk) {
+    log_.warning("cannot read the free space: {}", describe(disk.error()));
+    return false;
+  }
+  const std::uint64_t percent = disk->f_blocks * disk->f_frsize / 100;
+  const std::uint64_t free_bytes = disk->f_bavail * disk->f_frsize;
+  const std::uint64_t needed =
+      wanted_bytes + std::max(percent, margin_bytes_min) +
+      static_cast<std::uint64_t>(wanted_percent * static_cast<double>(percent));
+  return free_bytes < needed || (disk->f_files != 0 && disk->f_favail < margin_inodes);
+}
+
+void Salvage::evict_for(std::uint64_t wanted_bytes, double wanted_percent) {
   std::unique_lock lock(mutex_, std::defer_lock);
-  while (files_ > 0) {
-    const Result<struct statvfs> disk = measure();
-    if (!disk)
-      return log_.warning("salvage cannot read the free space: {}", describe(disk.error()));
-    const std::uint64_t percent = disk->f_blocks * disk->f_frsize / 100;
-    const std::uint64_t free_bytes = disk->f_bavail * disk->f_frsize;
-    const std::uint64_t needed =
-        wanted_bytes + std::max(percent, margin_bytes_min) +
-        static_cast<std::uint64_t>(wanted_percent * static_cast<double>(percent));
-    if (free_bytes >= needed && (disk->f_files == 0 || disk->f_favail >= margin_inodes)) return;
+  while (files_ > 0 && lacks(wanted_bytes, wanted_percent)) {
     if (lock)
       evict_oldest();
     else

@@ -54,6 +54,8 @@ class Salvage {
   void make_room(std::uint64_t wanted_bytes);
   /// As above, beyond storage.reserve.
   void make_room(std::uint64_t wanted_bytes, const Settings& settings);
+  /// Whether make_room() would evict, if there were something to evict.
+  bool lacks_room(std::uint64_t wanted_bytes, const Settings& settings);
   /// Evicts the files whose period has ended.
   void expire();
 
@@ -68,6 +70,7 @@ class Salvage {
   Result<bool> is_worth_keeping(const Node& file, const struct stat& st) const;
   Result<Void> admit(const Node& file, const Gfid& gfid, const struct stat& st);
   Result<struct statvfs> measure() const;
+  bool lacks(std::uint64_t wanted_bytes, double wanted_percent);
   void evict_for(std::uint64_t wanted_bytes, double wanted_percent);
   // The caller of these holds `mutex_`.
   void add(const Entry& entry);

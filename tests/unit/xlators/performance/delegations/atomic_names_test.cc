@@ -92,6 +92,16 @@ TEST_P(AtomicNamesTest, ACompleteChangeLeavesNoRecordAndNoHeldFile) {
   });
 }
 
+TEST_P(AtomicNamesTest, AnotherClientSeesTheSpaceOfADeletedFileAtOnce) {
+  run_with_files([&](App& a, App& b) {
+    const std::string held = "/.glusterfs/unlink/" + a.stat("d/old").gfid.text();
+    a.send(Unlink{.loc = entry(a, "d/old")});
+    b.send(Statfs{.loc = Loc::of(b.root())});
+    for (const Brick& brick : volume.bricks)
+      EXPECT_FALSE(std::filesystem::exists(brick.path + held));
+  });
+}
+
 TEST_P(AtomicNamesTest, ARecordAndItsFileOutlastAFullLogAndARestart) {
   run_with_files([&](App& a, App& b) {
     const InodePtr busy = b.mkdir(b.name("busy"));
