@@ -31,7 +31,10 @@ class NewFileMessagesTest : public VolumeTest, public testing::WithParamInterfac
     for (std::size_t i = 0; i < files; ++i) create(Loc::of(directory, std::to_string(i)));
     this_fiber::sleep_for(3s);
     const std::size_t set_size = std::string(GetParam()) == "2x3" ? 3 : volume.bricks.size();
-    return static_cast<double>(of_connections(app, "requests-sent") - before) /
+    // After a series of changes, each brick of a set is told the last outcomes, and then that it may
+    // remove its records (features/name-records).
+    const std::size_t reports = set_size > 1 ? 2 * volume.bricks.size() : 0;
+    return static_cast<double>(of_connections(app, "requests-sent") - before - reports) /
            static_cast<double>(files * set_size);
   }
   static FdPtr create_plain(App& app, const Loc& loc) {
