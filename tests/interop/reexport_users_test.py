@@ -116,10 +116,10 @@ def unpack_compare_and_remove(box, node, mount, arguments):
     node.run(["mount", *arguments, point], timeout_s=300)
     user = (mount / "home").stat().st_uid
     as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
-    node.run([*as_user, "tar", "-C", point / "home", "-xf", source / "tree.tar"], timeout_s=600)
-    node.run([*as_user, "diff", "-r", "--no-dereference", source / "tree", point / "home" / "tree"], timeout_s=600)
+    node.run([*as_user, "tar", "-C", point / "home", "-xf", source / "tree.tar"], timeout_s=1800)
+    node.run([*as_user, "diff", "-r", "--no-dereference", source / "tree", point / "home" / "tree"], timeout_s=1800)
     assert (mount / "home" / "tree" / "case.py").stat().st_uid == user
-    node.run([*as_user, "rm", "-rf", point / "home" / "tree"], timeout_s=600)
+    node.run([*as_user, "rm", "-rf", point / "home" / "tree"], timeout_s=1800)
     node.run(["umount", point], timeout_s=300)
     assert os.listdir(mount / "home") == []
 
@@ -146,7 +146,8 @@ def kernel_cifs(box, module):
 
 
 def add_test(name, scenario, *arguments):
-    globals()[f"test_{name}"] = test = timeout(900)(lambda box: scenario(box, *arguments))
+    seconds = 3600 if name.startswith("kernel") else 900  # These may need an emulated machine.
+    globals()[f"test_{name}"] = test = timeout(seconds)(lambda box: scenario(box, *arguments))
     test.__name__ = f"test_{name}"
 
 

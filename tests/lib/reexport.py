@@ -76,7 +76,7 @@ class _Server:
         with open(self.output, "w") as output:
             self.process = node.start(self.command(), stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         try:
-            wait_for(f"answers of {self.program}", self.answers, timeout_s=60)
+            wait_for(f"answers of {self.program}", self.answers, timeout_s=300)  # for emulated machines
         except AssertionError as failure:
             raise AssertionError(f"{failure}\n{self.log()[-4000:]}") from None
 
