@@ -10,8 +10,8 @@
 
 namespace ashlar::posix {
 
-/// A held file (protocol/brick/held_files.h) is freed only after the reply to its removal. A program
-/// that has deleted it expects the space at once, so STATFS and the requests that lack room wait.
+/// A held file (protocol/brick/held_files.h) is freed only after the reply to its removal. Programs
+/// expect the space at once, so STATFS and the requests that lack room wait for it.
 class PendingFrees {
  public:
   /// No request waits for the file longer than `time` from now.
