@@ -3,11 +3,11 @@
 #include <sys/xattr.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <optional>
 
 #include "core/log.h"
 #include "core/manual.h"
+#include "glusterd/doctor/check_file_system.h"
 #include "glusterd/doctor/checks.h"
 #include "glusterd/monitor/heal_backlog.h"
 #include "glusterd/services/brick_directory.h"
@@ -106,20 +106,13 @@ void check_set_aside(const Brick& brick, Findings& findings) {
                   directory));
 }
 
-void check_file_system_journal(const Brick& brick, const FileSystemFacts& disk,
-                               Findings& findings) {
-  const bool lacks_journal = offload([&] {
-    std::error_code error;  // leaves the name empty, as for a file system without a device
-    const std::string device = std::filesystem::canonical(disk.device, error).filename();
-    return read_file("/sys/fs/ext4/" + device + "/journal_task").value_or("").starts_with("<none>");
+void check_file_system(const Volume& volume, const Brick& brick, Findings& findings) {
+  Findings found;
+  offload([&] {
+    check_durability(brick, "durability", found);
+    check_inode_size(volume, brick, found);
   });
-  if (!lacks_journal) return;
-  findings.warning(
-      "durability",
-      fmt::format("brick {} is on {} without a journal, so a power loss can damage its files",
-                  brick_name(brick), disk.type),
-      fmt::format("Stop the brick, unmount its disk, and run 'tune2fs -O has_journal {}'",
-                  disk.device));
+  for (const Finding& one : found.list()) findings.add(one);
 }
 
 bool check_directory(const Volume& volume, const Brick& brick, Findings& findings) {
@@ -216,7 +209,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
     const bool has_directory = check_directory(*volume, *brick, findings);
     if (has_directory) {
       check_attributes(*brick, findings);
-      check_file_system_journal(*brick, one.disk->space, findings);
+      check_file_system(*volume, *brick, findings);
       check_set_aside(*brick, findings);
     }
     if (!one.is_up) report_down(services, *volume, *brick, one.is_held, has_directory, findings);

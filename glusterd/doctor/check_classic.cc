@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "glusterd/doctor/check_file_system.h"
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/quota/classic.h"
 #include "glusterd/rebalance/task.h"
@@ -101,6 +102,8 @@ void check_classic_volume(const std::string& directory, const ClusterState& stat
   check_inherited_features(state, record, volume.name, own);
   check_unfinished_work(directory, state.node, volume, own);
   check_classic_quota(directory, state.node, volume, own);
+  for (const Brick& brick : volume.bricks)
+    if (brick.node == state.node) check_durability(brick, volume.name, own);
   if (std::ranges::count(own.list(), Finding::State::problem, &Finding::state) == 0)
     findings.good(volume.name,
                   fmt::format("carries over with its files and bricks: {}", volume.bricks.size()));

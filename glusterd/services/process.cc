@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/files.h"
 #include "glusterd/store/file_ops.h"
 
 extern char** environ;
@@ -22,11 +24,13 @@ namespace {
 
 class SpawnSetup {
  public:
-  SpawnSetup() {
+  /// `output` becomes the standard output, unless it is negative.
+  explicit SpawnSetup(int output) {
     ::posix_spawn_file_actions_init(&actions_);
     ::posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     ::posix_spawn_file_actions_addopen(&actions_, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
     ::posix_spawn_file_actions_adddup2(&actions_, STDOUT_FILENO, STDERR_FILENO);
+    if (output >= 0) ::posix_spawn_file_actions_adddup2(&actions_, output, STDOUT_FILENO);
     ::posix_spawn_file_actions_addclosefrom_np(&actions_, STDERR_FILENO + 1);
     ::posix_spawnattr_init(&attributes_);
     sigset_t none, all;
@@ -74,15 +78,13 @@ int reap(pid_t pid) {
   return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-}  // namespace
-
-Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout) {
+Result<int> spawn_and_wait(const std::vector<std::string>& arguments, Nanos timeout, int output) {
   std::vector<std::string> words = arguments;
   std::vector<char*> argv;
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   pid_t pid = 0;
-  if (const int error = SpawnSetup().spawn(pid, argv.data()); error != 0) {
+  if (const int error = SpawnSetup(output).spawn(pid, argv.data()); error != 0) {
     return fail(static_cast<Errno>(error), "glusterd",
                 fmt::format("cannot run {}", arguments.front()));
   }
@@ -92,6 +94,22 @@ Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout
   return fail(Errno::timedout, "glusterd",
               fmt::format("{} did not end in {} s and was killed", arguments.front(),
                           std::chrono::duration_cast<std::chrono::seconds>(timeout).count()));
+}
+
+}  // namespace
+
+Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout) {
+  return spawn_and_wait(arguments, timeout, -1);
+}
+
+Result<std::string> program_output(const std::vector<std::string>& arguments, Nanos timeout) {
+  const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
+  if (!output) return fail(last_errno());
+  TRY(const int status, spawn_and_wait(arguments, timeout, output.get()));
+  if (status != 0)
+    return fail(Errno::io, {},
+                fmt::format("{} has exited with status {}", arguments.front(), status));
+  return read_file(fmt::format("/proc/self/fd/{}", output.get()));
 }
 
 std::optional<pid_t> read_pid_file(const std::string& path) {

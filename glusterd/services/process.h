@@ -17,6 +17,10 @@ namespace ashlar::glusterd {
 /// errors  errno of posix_spawn(3), with the program's name · timedout: killed after `timeout`
 Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout);
 
+/// Runs the program in the same way, and returns its standard output. Blocks.
+/// errors  as run_program() · io: its exit status is not 0
+Result<std::string> program_output(const std::vector<std::string>& arguments, Nanos timeout);
+
 /// The number in a pid file, or nothing. Blocks.
 std::optional<pid_t> read_pid_file(const std::string& path);
 

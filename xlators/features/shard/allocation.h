@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "core/fops.h"
+#include "protocol/brick/late_blocks.h"
 
 namespace ashlar::shard {
 
@@ -15,16 +16,25 @@ inline std::int64_t blocks_max(std::uint64_t size) {
   return static_cast<std::int64_t>((size + unit - 1) / unit * (unit / 512));
 }
 
+/// The blocks that the shard would take without holes.
+inline std::int64_t blocks_spanned(const Iatt& shard) {
+  constexpr std::uint64_t page = 4096;
+  return static_cast<std::int64_t>((shard.size + page - 1) / page * (page / 512));
+}
+
 /// Leaves out the blocks beyond the end. XFS allocates those ahead of a writer, and later releases
 /// them without a request that could subtract them from the sum.
 inline std::int64_t blocks_in_use(const Iatt& shard) {
-  constexpr std::uint64_t page = 4096;
-  return static_cast<std::int64_t>(
-      std::min(shard.blocks, (shard.size + page - 1) / page * (page / 512)));
+  return std::min(static_cast<std::int64_t>(shard.blocks), blocks_spanned(shard));
 }
 
+/// If the brick cannot tell what a change has allocated, the shard counts with its whole length.
 /// counts_spare  also count blocks beyond the end of the shard
-inline std::int64_t blocks_gained(const Iatt& before, const Iatt& after, bool counts_spare) {
+template <class Reply>
+std::int64_t blocks_gained(const Reply& reply, bool counts_spare) {
+  const Iatt& before = reply.prestat;
+  const Iatt& after = reply.poststat;
+  if (reply.xdata.contains(late_blocks::key)) return blocks_spanned(after) - blocks_spanned(before);
   return counts_spare ? static_cast<std::int64_t>(after.blocks - before.blocks)
                       : blocks_in_use(after) - blocks_in_use(before);
 }

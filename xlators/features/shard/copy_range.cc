@@ -104,7 +104,7 @@ class Shard::RangeCopy {
       TRY(const CopyFileRange::Reply reply, owner_.next(call, op));
       if (reply.copied == 0) break;
       if (pair.to.block > 0) changed_.add(to->inode(), pair.to.block);
-      blocks_ += blocks_gained(reply.prestat, reply.poststat, counts_spare_);
+      blocks_ += blocks_gained(reply, counts_spare_);
       pair.advance(std::min<std::uint64_t>(reply.copied, pair.to.size));
     }
     return Void{};
@@ -140,7 +140,7 @@ class Shard::RangeCopy {
           owner_.write_part(call_, to_, write, first_bytes(pair.to, write.data.size()),
                             pair.to.start, &held_, changed_));
       if (reply.written == 0) return fail(Errno::io, owner_.name(), "a brick has written nothing");
-      blocks_ += blocks_gained(reply.prestat, reply.poststat, counts_spare_);
+      blocks_ += blocks_gained(reply, counts_spare_);
       pair.advance(std::min<std::uint64_t>(reply.written, pair.to.size));
     }
     return Void{};
@@ -151,7 +151,7 @@ class Shard::RangeCopy {
   Result<Void> clear(const Part& part) {
     TRY(const std::optional<PrePostReply> reply,
         owner_.change_part(call_, to_, Discard{}, part, held_, changed_));
-    if (reply) blocks_ += blocks_gained(reply->prestat, reply->poststat, counts_spare_);
+    if (reply) blocks_ += blocks_gained(*reply, counts_spare_);
     return Void{};
   }
 

@@ -194,7 +194,7 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   for (std::size_t i = 0; i < parts.size(); ++i) {
     if (!answers[i]) return std::unexpected(answers[i].error());
     const Write::Reply& reply = *answers[i];
-    blocks += blocks_gained(reply.prestat, reply.poststat, has_reserved_space(before));
+    blocks += blocks_gained(reply, has_reserved_space(before));
     has_grown |= reply.poststat.size > reply.prestat.size ||
                  pending.may_follow_growth(parts[i].block * file.block_size() + reply.prestat.size);
     if (is_whole) written += reply.written;

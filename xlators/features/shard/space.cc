@@ -50,7 +50,7 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
       return sync_block(call, file, shard, false);
     }));
   }
-  return gained + blocks_gained(reply->prestat, reply->poststat, false);
+  return gained + blocks_gained(*reply, false);
 }
 
 /// Prepares a change at `offset` that leaves a gap after the end of the file. Blocks can have data
@@ -120,8 +120,8 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   TRY(const std::int64_t gained, truncate_shards(call, file, kept, last));
   // The sum of all changes can be too high, for example if it includes reserved space.
   const std::int64_t counted = static_cast<std::int64_t>(state.stat.blocks) + state.refused_blocks;
-  const std::int64_t change = std::min(gained + blocks_gained(reply.prestat, reply.poststat, false),
-                                       blocks_max(kept) - counted);
+  const std::int64_t change =
+      std::min(gained + blocks_gained(reply, false), blocks_max(kept) - counted);
   TRY_VOID(sizes_.truncate(call, file, op.offset, change));
   TRY_VOID(sizes_.lower_reach(call, file, last_block(op.offset, file.block_size())));
   state.observe(reply.poststat);
@@ -264,9 +264,7 @@ Result<PrePostReply> Shard::change_locked_range(const Call& call, const F& op, c
         batch, [&](const Part& part) { return change_part(call, file, op, part, held, changed); });
     for (const auto& answer : answers) {
       if (!answer) return std::unexpected(answer.error());
-      if (*answer)
-        blocks += blocks_gained((*answer)->prestat, (*answer)->poststat,
-                                keeps_size || has_reserved_space(before));
+      if (*answer) blocks += blocks_gained(**answer, keeps_size || has_reserved_space(before));
     }
   }
   const std::uint64_t reached = keeps_size ? 0 : end;

@@ -187,7 +187,8 @@ Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
   if (!file->content && file->stat.size > 0) {
     // Samba tests for locks before it reads, which opens each file on the bricks.
     const bool is_unopened = opens_.is_unopened(op.fd);
-    if (is_unopened || (op.offset == 0 && opens_.find(op.fd))) prefetcher_.file_read(file->parent);
+    if (is_unopened || (op.offset == 0 && opens_.find(op.fd)))
+      prefetcher_.file_read(file->parent, false);
     if (!is_unopened) return {};
     fetcher_.fetch_content(gfid, {}, false);
   }
@@ -195,7 +196,7 @@ Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
   if (!file || (!file->content && file->stat.size > 0)) return {};
   Read::Reply reply{.stat = file->stat, .at_end = true};
   if (!file->content) return reply;
-  if (cache_.record_read(*file->content)) prefetcher_.file_read(file->parent);
+  if (cache_.record_read(*file->content)) prefetcher_.file_read(file->parent, true);
   std::string_view rest = file->content->bytes;
   rest.remove_prefix(std::min<std::uint64_t>(op.offset, rest.size()));
   reply.at_end = rest.size() <= op.size;

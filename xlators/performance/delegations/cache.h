@@ -102,6 +102,7 @@ struct Directory {
   std::size_t next_subdirectory = 0, next_file = 0, next_link = 0;
   std::uint64_t reading_period = 0;
   Nanos visited_at = Nanos::min();
+  bool is_listed_by_program = false;
 };
 
 /// Holds no inode references. Nothing here suspends, and a pointer is valid until a suspension.

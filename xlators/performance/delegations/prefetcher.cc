@@ -11,6 +11,11 @@ namespace {
 
 constexpr std::size_t window_directories = 64, directories_running_max = 32, files_running_max = 64;
 constexpr std::uint64_t window_bytes = 32 << 20, bytes_running_max = 4 << 20;
+constexpr std::uint64_t files_read_min = 3;
+/// The credit, in files: at first, for the use of a prefetched file, and for a further miss in the
+/// same directory.
+constexpr std::uint64_t first_credit = 32, credit_per_hit = 4, credit_per_miss = 2,
+                        credit_max = 1024;
 /// A program that pauses for longer has ended its walk, or its reading.
 constexpr Nanos walk_timeout = std::chrono::seconds(5);
 
@@ -64,18 +69,26 @@ void Prefetcher::visit(Directory& directory) {
 
 void Prefetcher::listed(Directory& directory) {
   if (directory.visited_at == Nanos::min()) directories_.acquire_ancestors(directory.gfid);
+  directory.is_listed_by_program = true;
+  listed_at_ = lane_.now();
   directory.next_subdirectory = 0;
   typical_entries_ = std::max(directory.names.size(), typical_entries_ * 3 / 4);
   visit(directory);
 }
 
-void Prefetcher::file_read(const Gfid& directory) {
+void Prefetcher::file_read(const Gfid& directory, bool was_prefetched) {
   if (std::exchange(read_at_, lane_.now()) < lane_.now() - walk_timeout) {
     ++reading_period_;
-    files_read_ = 0;
+    files_read_ = reads_there_ = 0;
+    credit_.reset();
     cache_.forget_unread();
   }
   ++files_read_;
+  reads_there_ = std::exchange(read_in_, directory) == directory ? reads_there_ + 1 : 1;
+  if (was_prefetched)
+    credit_ = std::min(credit_.value_or(0) + credit_per_hit, credit_max);
+  else if (reads_there_ >= files_read_min)
+    credit_ = credit_ ? std::min(*credit_ + credit_per_miss, credit_max) : first_credit;
   if (Directory* parent = cache_.complete_directory(directory)) visit(*parent);
 }
 
@@ -109,7 +122,6 @@ void Prefetcher::schedule() {
 }
 
 void Prefetcher::run() {
-  constexpr std::uint64_t files_read_min = 3;
   is_scheduled_ = false;
   const Nanos recently = lane_.now() - walk_timeout;
   Directory* current = cache_.complete_directory(current_);
@@ -119,9 +131,10 @@ void Prefetcher::run() {
   for (std::size_t depth = 0; at && depth < window_directories; ++depth)
     at = extend(window, *at, at->next_subdirectory) ? visited_parent(*at) : nullptr;
   const bool is_reading = read_at_ > recently && files_read_ >= files_read_min;
+  const bool is_walking = current->is_listed_by_program && listed_at_ > recently;
   const auto fetch_contents = [&](Directory& directory) {
     if (link_read_at_ > recently) fetch_links(directory);
-    if (is_reading) fetch_files(directory);
+    if (is_reading) fetch_files(directory, is_walking || directory.is_listed_by_program);
   };
   fetch_contents(*current);
   for (const Gfid& gfid : window.directories) {
@@ -154,18 +167,20 @@ void Prefetcher::fetch_directory(const Gfid& gfid) {
   });
 }
 
-void Prefetcher::fetch_files(Directory& directory) {
+void Prefetcher::fetch_files(Directory& directory, bool is_walked) {
   if (std::exchange(directory.reading_period, reading_period_) != reading_period_)
     directory.next_file = 0;
   const std::uint64_t budget = std::min(window_bytes, cache_.content_capacity() / 3);
   while (directory.listing && directory.next_file < directory.listing->entries.size()) {
     if (files_running_ >= files_running_max || bytes_running_ >= bytes_running_max ||
-        cache_.unread_bytes() + bytes_running_ >= budget)
+        cache_.unread_bytes() + bytes_running_ >= budget ||
+        (!is_walked && credit_.value_or(0) == 0))
       return;
     const Listing::Entry& entry = directory.listing->entries[directory.next_file++];
     const Object* file = entry.d_type == DT_REG ? cache_.stable_object(entry.gfid) : nullptr;
     if (!file || file->content || file->stat.size == 0 || file->stat.size > file_bytes_max)
       continue;
+    if (!is_walked) --*credit_;
     ++files_running_;
     bytes_running_ += file->stat.size;
     nursery_.spawn([this, gfid = entry.gfid, name = entry.name, size = file->stat.size] {

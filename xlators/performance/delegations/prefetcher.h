@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <unordered_set>
 #include <vector>
 
@@ -13,7 +14,8 @@ namespace ashlar::delegation {
 
 /// Assumes a depth-first walk, either in the order of the listings or by name. It starts when a
 /// program lists a subdirectory of a directory that was listed shortly before, and it fetches
-/// contents too once the program has read several files, or a symbolic link.
+/// contents too once the program has read several files, or a symbolic link. A program that lists
+/// nothing may read at random, so it gets contents only in proportion to what it uses.
 class Prefetcher {
  public:
   Prefetcher(Lane& lane, Nursery& nursery, Cache& cache, Directories& directories, Fetcher& fetcher)
@@ -26,7 +28,7 @@ class Prefetcher {
   /// A program begins to list the directory.
   void listed(Directory& directory);
   /// A program reads a file of the directory that was not in the cache, or was prefetched.
-  void file_read(const Gfid& directory);
+  void file_read(const Gfid& directory, bool was_prefetched);
   /// A program reads a symbolic link of the directory.
   void link_read(const Gfid& directory);
 
@@ -47,7 +49,7 @@ class Prefetcher {
   void schedule();
   void run();
   void fetch_directory(const Gfid& gfid);
-  void fetch_files(Directory& directory);
+  void fetch_files(Directory& directory, bool is_walked);
   void fetch_links(Directory& directory);
 
   Lane& lane_;
@@ -59,6 +61,11 @@ class Prefetcher {
   bool is_sorted_ = false, is_scheduled_ = false;
   Nanos descended_at_ = Nanos::min(), read_at_ = Nanos::min(), link_read_at_ = Nanos::min();
   std::uint64_t reading_period_ = 0, files_read_ = 0;
+  Nanos listed_at_ = Nanos::min();
+  Gfid read_in_;                   ///< The directory of the last read.
+  std::uint64_t reads_there_ = 0;  ///< The reads in a row in that directory.
+  /// The files that may be fetched outside a walk. Empty until the reads have shown some locality.
+  std::optional<std::uint64_t> credit_;
   std::size_t typical_entries_ = 0;
   /// The directories that are being fetched, or could not be fetched during this walk.
   std::unordered_set<Gfid, GfidHash> tried_;

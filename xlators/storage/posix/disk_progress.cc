@@ -30,6 +30,7 @@ Errno write_through_to_disk(const Brick& brick, Descriptor& file) {
   const bool is_direct = ::fcntl(file.get(), F_SETFL, O_DIRECT) == 0;
   if (::lseek(file.get(), 0, SEEK_SET) < 0 || ::write(file.get(), block.data(), block.size()) < 0)
     return last_errno();
+  if (brick.file_system().caches_direct_writes) return Node::of_fd(file.get()).sync(true);
   constexpr unsigned write_and_wait = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
   return is_direct || ::sync_file_range(file.get(), 0, 0, write_and_wait) == 0 ? Errno::ok
                                                                                : last_errno();

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "protocol/brick/late_blocks.h"
 #include "protocol/fops/effects.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -114,6 +115,9 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
     bytes_in_flight_ -= new_bytes;
     change_permits_.release();
   }
+  if constexpr (ChangesData<F> || std::same_as<F, Truncate>)
+    if (reply && brick_->file_system().counts_blocks_late)
+      reply->xdata.set_int(late_blocks::key, 1);
   if (scrubber_) scrubber_->settle_damage();
   // ENXIO is the answer of a SEEK that finds no more data.
   if (reply || (std::same_as<F, Seek> && reply.error() == Errno::nxio)) report_damage(op, reply);

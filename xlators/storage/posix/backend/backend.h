@@ -20,6 +20,7 @@
 #include "core/result.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/storage/posix/backend/change_counter.h"
+#include "xlators/storage/posix/backend/file_system.h"
 #include "xlators/storage/posix/fragments/change_records.h"
 #include "xlators/storage/posix/fragments/undo_logs.h"
 
@@ -189,6 +190,8 @@ class Brick {
   int unlink_dir() const { return unlink_.get(); }
   int landfill() const { return landfill_.get(); }
   dev_t device() const { return device_; }
+  const FileSystem& file_system() const { return file_system_; }
+  bool has_ordered_journal() const { return file_system_.has_ordered_journal; }
   ChangeRecords& changes() const { return *changes_; }
   UndoLogs& undo_logs() const { return *undo_logs_; }
   Checksums& checksums() const { return *checksums_; }
@@ -207,8 +210,6 @@ class Brick {
   std::size_t xattr_limit() const { return xattr_limit_; }
 
   // durability.cc
-  /// Whether a change of metadata survives a power loss only together with all earlier ones.
-  bool has_ordered_journal() const;
   /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
   Errno commit_metadata() const;
   /// Makes new and renamed directories durable, where the fsync of a file below them does not.
@@ -301,7 +302,7 @@ class Brick {
   std::array<std::string, 256> first_level_path_;
   std::string unlink_path_;
   dev_t device_ = 0;
-  std::int64_t file_system_ = 0;  ///< f_type of statfs(2).
+  FileSystem file_system_;
   std::size_t xattr_limit_ = 0;
   std::string cache_epoch_;
   mutable ChangeCounter directory_changes_;

@@ -2,7 +2,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/resource.h>
-#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -71,7 +70,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +
                                    "; repair the file system or replace the brick");
-  if (const Errno opened = brick->undo_logs_->open(brick->private_dir()); opened != Errno::ok)
+  if (const Errno opened = brick->undo_logs_->open(*brick); opened != Errno::ok)
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/undo" +
                                    because(opened) +
                                    "; repair the file system or replace the brick");
@@ -93,9 +92,9 @@ Result<Void> Brick::check_directory() {
   struct stat st;
   if (!*shared_root_ || ::fstat(root_.get(), &st) != 0) return fail(last_errno(), directory);
   device_ = st.st_dev;
-  struct statfs file_system{};
-  if (::fstatfs(root(), &file_system) != 0) return fail(last_errno(), directory);
-  file_system_ = file_system.f_type;
+  const Result<FileSystem> found = FileSystem::of(root());
+  if (!found) return fail(found.error().code, directory);
+  file_system_ = *found;
   xattr_limit_ = xattr_limit_of(root());
   return Void{};
 }

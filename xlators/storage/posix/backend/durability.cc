@@ -2,12 +2,8 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <linux/btrfs.h>
-#include <linux/magic.h>
 #include <sys/ioctl.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
-
-#include <filesystem>
 
 #include "core/files.h"
 #include "core/mount_identity.h"
@@ -28,34 +24,16 @@ Errno store_epoch(const Node& directory, std::string_view epoch, std::string_vie
   return set == Errno::ok ? directory.sync(false) : set;
 }
 
-/// ext2, and ext4 without its journal, have the same magic number as ext4. Only the driver of ext4
-/// can tell, and a device about which it says nothing counts as having no journal.
-bool has_ext4_journal(dev_t device) {
-  std::error_code error;
-  const std::filesystem::path disk = std::filesystem::read_symlink(
-      fmt::format("/sys/dev/block/{}:{}", major(device), minor(device)), error);
-  if (error) return false;
-  const Result<std::string> task =
-      read_file(fmt::format("/sys/fs/ext4/{}/journal_task", disk.filename().string()));
-  return task && !task->starts_with("<none>");
-}
-
 }  // namespace
-
-/// btrfs can commit one file ahead of earlier changes. Nothing survives on tmpfs.
-bool Brick::has_ordered_journal() const {
-  if (file_system_ == EXT4_SUPER_MAGIC) return has_ext4_journal(device_);
-  return file_system_ == XFS_SUPER_MAGIC || file_system_ == TMPFS_MAGIC;
-}
 
 Errno Brick::commit_metadata() const {
   const int fd = private_dir();
   bool is_done = false;
-  if (file_system_ == BTRFS_SUPER_MAGIC) {
+  if (file_system_.commit == FileSystem::Commit::btrfs_transaction) {
     std::uint64_t transaction = 0;
     is_done = ::ioctl(fd, BTRFS_IOC_START_SYNC, &transaction) == 0 &&
               ::ioctl(fd, BTRFS_IOC_WAIT_SYNC, &transaction) == 0;
-  } else if (file_system_ == XFS_SUPER_MAGIC || file_system_ == EXT4_SUPER_MAGIC) {
+  } else if (file_system_.commit == FileSystem::Commit::fsync_of_a_change) {
     // The journal is written in order, so syncing a new change commits all earlier ones. Without a
     // journal, syncfs writes them, and the fsync flushes the disk's cache after the last one.
     is_done = (has_ordered_journal() || ::syncfs(fd) == 0) && ::futimens(fd, nullptr) == 0 &&
@@ -69,7 +47,7 @@ Errno Brick::commit_metadata() const {
 /// btrfs logs a synced file with all its names, the handle included, but it logs new directories
 /// above them without their xattrs. Those would come back without a gfid, a layout and a handle.
 Errno Brick::commit_directories() const {
-  if (file_system_ != BTRFS_SUPER_MAGIC) return Errno::ok;
+  if (!file_system_.syncs_bare_directories) return Errno::ok;
   const std::optional<std::uint64_t> changes = directory_changes_.unsynced();
   if (!changes) return Errno::ok;
   const Errno committed = commit_metadata();

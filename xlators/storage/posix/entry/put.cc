@@ -29,17 +29,19 @@ Result<Void> outcome_of_step(const Creation& creation, Errno code) {
   return Void{};
 }
 
-/// A new file that has no name in the volume yet. It is an O_TMPFILE. If the file system has none,
-/// it has a temporary name in .glusterfs/unlink, which the brick empties when it starts.
+/// A new file without a name in the volume. It is an O_TMPFILE. If the file system has none or
+/// links them slowly, it has a temporary name in .glusterfs/unlink, which each start empties.
 class UnnamedFile {
  public:
   UnnamedFile(const Creation& creation, const Target& parent)
       : creation_(creation), parent_(parent) {}
 
   Result<Void> create(std::uint32_t mode) {
-    file_ = Descriptor(::openat(parent_.fd(), ".", O_TMPFILE | O_RDWR | O_CLOEXEC, mode));
-    if (file_) return Void{};
-    if (errno != EOPNOTSUPP) return creation_.brick.fail(last_errno());
+    if (!creation_.brick.file_system().commits_to_link_tmpfile) {
+      file_ = Descriptor(::openat(parent_.fd(), ".", O_TMPFILE | O_RDWR | O_CLOEXEC, mode));
+      if (file_) return Void{};
+      if (errno != EOPNOTSUPP) return creation_.brick.fail(last_errno());
+    }
     TRY(const bool inherits, parent_.node().has_xattr(names::acl_default));
     if (inherits && !creation_.xdata.contains(names::acl_access))
       return creation_.brick.fail(Errno::opnotsupp, "the file must inherit its directory's ACL");

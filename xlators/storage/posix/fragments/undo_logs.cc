@@ -101,13 +101,21 @@ Result<std::uint64_t> for_each_record(int private_dir, const Gfid& gfid, Use use
   }
 }
 
-/// Reads the next record from `offset` up to `end`. A hole is taken whole, up to `limit`.
-Result<UndoRecord> read_record(const DataFile& file, std::uint64_t offset, std::uint64_t end,
-                               std::uint64_t limit, std::vector<std::byte>& saved) {
-  UndoRecord record{.base = {}, .offset = offset};
+/// Returns where the hole at `offset` ends, at most `limit`, or `offset` if there is none.
+std::uint64_t end_of_hole(const DataFile& file, std::uint64_t offset, std::uint64_t limit) {
   const off_t data = ::lseek(file.fd(), static_cast<off_t>(offset), SEEK_DATA);
-  std::uint64_t hole_end = data < 0 ? offset : std::min(static_cast<std::uint64_t>(data), limit);
-  if (data < 0 && errno == ENXIO) hole_end = limit;
+  if (data < 0) return errno == ENXIO ? limit : offset;
+  return std::min(static_cast<std::uint64_t>(data), limit);
+}
+
+/// Reads the next record from `offset` up to `end`. A hole is taken whole, up to `limit`. Where the
+/// search for holes is slow, a range of zeros counts as one.
+Result<UndoRecord> read_record(const FileSystem& disk, const DataFile& file, std::uint64_t offset,
+                               std::uint64_t end, std::uint64_t limit,
+                               std::vector<std::byte>& saved) {
+  UndoRecord record{.base = {}, .offset = offset};
+  const std::uint64_t hole_end =
+      disk.commits_to_find_holes ? offset : end_of_hole(file, offset, limit);
   record.is_hole = hole_end > offset ? 1 : 0;
   record.bytes =
       hole_end > offset ? hole_end - offset : std::min(end - offset, undo_record_bytes_max);
@@ -116,6 +124,11 @@ Result<UndoRecord> read_record(const DataFile& file, std::uint64_t offset, std::
   if (got < 0) return fail(static_cast<Errno>(-got));
   if (got != std::ssize(saved))
     return fail(Errno::io, {}, "the fragment is shorter than at its last sync");
+  if (disk.commits_to_find_holes &&
+      std::ranges::all_of(saved, [](std::byte one) { return one == std::byte{0}; })) {
+    record.is_hole = 1;
+    saved.clear();
+  }
   return record;
 }
 
@@ -138,6 +151,7 @@ write_ranges::Range range_to_save(const Ranges& saved, const write_ranges::Range
 /// Appends records to a log, without syncing it.
 struct UndoAppender {
   int log;
+  const FileSystem& disk;
   const DataFile& file;
   const SyncPoint& base;
   const Ranges& saved;       ///< The ranges that the log holds already.
@@ -154,7 +168,7 @@ struct UndoAppender {
         continue;
       }
       const std::uint64_t limit = next == saved.end() ? base.length : next->first;
-      TRY(UndoRecord record, read_record(file, at, std::min(end, limit), limit, buffer));
+      TRY(UndoRecord record, read_record(disk, file, at, std::min(end, limit), limit, buffer));
       invariant(at + record.bytes <= limit, "an undo log saves each byte once");
       record.base = base;
       record.hash = record.hash_with(buffer);
@@ -169,9 +183,10 @@ struct UndoAppender {
 
 }  // namespace
 
-Errno UndoLogs::open(int private_dir) {
-  private_dir_ = private_dir;
-  const Result<std::vector<std::string>> names = list_directory(undo_directory, private_dir);
+Errno UndoLogs::open(const Brick& brick) {
+  brick_ = &brick;
+  private_dir_ = brick.private_dir();
+  const Result<std::vector<std::string>> names = list_directory(undo_directory, private_dir_);
   if (!names) return names.error().code;
   for (const std::string& name : *names)
     if (const auto gfid = Gfid::parse(name)) logs_.emplace(*gfid, std::make_shared<Index>());
@@ -247,7 +262,8 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
 
   TRY(const int opened, open_for_writing(gfid, *index));
   const Descriptor log(opened);
-  UndoAppender appender{log.get(), file, base, index->saved, index->file_bytes};
+  UndoAppender appender{log.get(), brick_->file_system(), file,
+                        base,      index->saved,          index->file_bytes};
   std::uint64_t reached = 0;
   for (write_ranges::Range& range : missing) {
     TRY(reached, appender.append(std::max(range.offset, reached), range.end()));

@@ -15,6 +15,7 @@
 
 namespace ashlar::posix {
 
+class Brick;
 class DataFile;
 
 /// The synced bytes that writes have replaced in fragments of dispersed files. They are on the
@@ -24,9 +25,9 @@ class DataFile;
 /// Any thread. The callers must serialize the use of one file's log. Everything may block.
 class UndoLogs {
  public:
-  /// Finds the logs that the last process left below `private_dir`, which stays open.
+  /// Finds the logs that the last process left. `brick` must outlive this object.
   /// errors  those of reading their directory
-  Errno open(int private_dir);
+  Errno open(const Brick& brick);
 
   /// The state to which the file's log leads back; empty if it has none.
   /// cost  none, except at the first use of a log of the last process. errors  those of reading it
@@ -54,6 +55,7 @@ class UndoLogs {
   Result<std::shared_ptr<Index>> find(const Gfid& gfid);
   Result<int> open_for_writing(const Gfid& gfid, Index& index) const;
 
+  const Brick* brick_ = nullptr;
   int private_dir_ = -1;
   std::mutex mutex_;  ///< Protects the map, not the indexes.
   std::unordered_map<Gfid, std::shared_ptr<Index>, GfidHash> logs_;

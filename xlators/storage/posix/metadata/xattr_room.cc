@@ -1,7 +1,6 @@
 // Accounts for the space that an object's xattrs take in a list of names, and on ext4.
 #include "xlators/storage/posix/metadata/xattr_room.h"
 
-#include <linux/magic.h>
 #include <sys/vfs.h>
 
 #include <algorithm>
@@ -42,7 +41,8 @@ std::size_t room_taken(std::string_view name, std::size_t value_bytes, std::size
 
 std::size_t xattr_limit_of(int fd) {
   struct statfs st{};
-  if (::fstatfs(fd, &st) != 0 || st.f_type != EXT4_SUPER_MAGIC) return 0;
+  if (!FileSystem::of(fd).value_or(FileSystem{}).has_one_xattr_block || ::fstatfs(fd, &st) != 0)
+    return 0;
   return static_cast<std::size_t>(st.f_bsize);
 }
 

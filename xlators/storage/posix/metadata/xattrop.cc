@@ -53,7 +53,10 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   }
   if (!is_zero(operand)) {
     current = xattrop_result(type, current, operand);
-    const Errno set = node.set_xattr(name.c_str(), current, 0);
+    // A missing counter reads as zero. Without this one, a fragment's xattrs can fit in its inode.
+    const bool is_clean = got >= 0 && name == names::disperse_counter && is_zero(current);
+    const Errno set =
+        is_clean ? node.remove_xattr(name.c_str()) : node.set_xattr(name.c_str(), current, 0);
     if (set != Errno::ok) return fail(set);
   }
   reply.set_bytes(key, std::move(current));

@@ -96,7 +96,7 @@ void compare_with_string(SimGroup& group, int steps) {
     const std::string path = group.path(brick) + "/f";
     EXPECT_EQ(xattr_of(path, "trusted.ec.config"), "0000080602000200");
     EXPECT_EQ(xattr_of(path, "trusted.ec.size"), fmt::format("{:016x}", expected.size()));
-    EXPECT_EQ(xattr_of(path, "trusted.ec.dirty"), std::string(32, '0'));
+    EXPECT_LT(::getxattr(path.c_str(), "trusted.ec.dirty", nullptr, 0), 0);
     EXPECT_EQ(xattr_of(path, "trusted.ec.version"),
               xattr_of(group.path(0) + "/f", "trusted.ec.version"));
     EXPECT_EQ(group.locks(brick), 0u);

@@ -82,6 +82,32 @@ TEST_P(ReadTreeTest, ATreeTakesFewRoundTripsAndThenNone) {
   });
 }
 
+using PrefetchTest = VolumeTest;
+
+TEST_F(PrefetchTest, AProgramThatListsNothingGetsContentsOnlyIfItUsesThem) {
+  run("replica3", [&] {
+    constexpr std::size_t directories = 8, files = 24;
+    App writer = mount("writer");
+    for (std::size_t d = 0; d < directories; ++d) {
+      const InodePtr directory = writer.mkdir(writer.name(std::to_string(d)));
+      for (std::size_t f = 0; f < files; ++f)
+        writer.create(Loc::of(directory, std::to_string(f)), "content");
+    }
+    unmount(writer);
+    App reader = mount("reader");
+    std::vector<Loc> all;
+    all.reserve(directories * files);
+    for (std::size_t i = 0; i < directories * files; ++i)
+      all.push_back(reader.at(fmt::format("{}/{}", i / files, i % files)));
+    const auto read_every = [&](std::size_t step) {
+      for (std::size_t i = 0; i < all.size(); i += step) EXPECT_EQ(reader.read(all[i]), "content");
+      return all.size() / step;
+    };
+    EXPECT_LE(fops_of([&] { read_every(files); }), 3 * directories);
+    EXPECT_LE(round_trips_per_entry([&] { return read_every(1); }), 0.3);
+  });
+}
+
 class ReadDelegationTest : public VolumeTest {
  public:
   /// `holder` has the directory d with the file f in its cache. `other` does not cache.

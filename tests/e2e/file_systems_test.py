@@ -1,0 +1,89 @@
+"""What depends on the bricks' file system: the size of inodes, and the rules of ZFS, which a library imitates."""
+
+import os
+from pathlib import Path
+
+from lib.case import timeout
+from lib.disks import SHARDS, DiskVolume
+from lib.shell import run, wait_for, wait_for_daemon
+
+
+def node_on_zfs(box):
+    """Returns the node, and a directory that is first in its daemon's PATH and has the file `commits`."""
+    node, folder = box.node(), box.new_store(kind="dir")
+    (folder / "commits").touch()
+    source = Path(__file__).parent.parent / "lib/imitated_zfs.c"
+    run(["gcc", "-shared", "-fPIC", f'-DCOMMITS="{folder}/commits"', "-o", folder / "zfs.so", source])
+    node.kill_glusterd()
+    node.run(["sh", "-c", 'LD_PRELOAD=$0/zfs.so PATH=$0:$PATH exec "$1" -p /run/glusterd.pid',
+              folder, node.product.program("glusterd")])
+    wait_for_daemon("glusterd's answers", lambda: node.gluster("volume", "list", check=False).returncode == 0)
+    return node, folder
+
+
+def report(node, *command):
+    return " ".join(node.gluster(*command, check=False).stdout.split())
+
+
+def test_the_xattrs_of_a_fragment_fit_into_512_bytes(box):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "disperse")
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, 3)
+    with open(mount / "twelve-bytes", "wb", buffering=0) as file:
+        file.write(b"x" * 8192)
+        os.fsync(file.fileno())
+    wait_for("single blocks", lambda: all((one / "twelve-bytes").stat().st_blocks == 8 for one in volume.bricks))
+
+
+def test_doctor_names_small_inodes(box):
+    node = box.node()
+    roomy = DiskVolume.on_disks(node, "single", name="roomy")
+    sharded = DiskVolume.on_disks(node, "single", options=SHARDS, name="sharded")
+    small = DiskVolume.on_disks(node, "single", "ext4", name="small")
+    text = report(node, "doctor")
+    assert f"{roomy.brick_name()} has inodes" not in text, text
+    assert f"{sharded.brick_name()} has inodes of 512 bytes" in text, text
+    assert f"{small.brick_name()} has inodes of 256 bytes" in text, text
+
+
+def test_doctor_names_the_settings_of_zfs(box):
+    node, folder = node_on_zfs(box)
+    DiskVolume.on_disks(node, "single")
+
+    def doctor(zfs, zpool):
+        for name, script in (("zfs", zfs), ("zpool", zpool)):
+            (folder / name).write_text(f"#!/bin/sh\n{script}\n")
+            (folder / name).chmod(0o755)
+        return report(node, "doctor")
+
+    remedies = ("zfs set sync=standard tank/bricks'", "zilsaxattr=enabled tank'", "dnodesize=auto tank/bricks'")
+    text = doctor("[ $5 = sync ] && echo disabled || echo legacy", r"printf 'feature@zilsaxattr\tdisabled\n'")
+    assert all(remedy in text for remedy in remedies), text
+    text = doctor("[ $5 = sync ] && echo standard || echo auto", r"printf 'feature@zilsaxattr\tactive\n'")
+    assert "ZFS" not in text and "tank" not in text, text
+    assert "cannot read the ZFS settings" in doctor("exit 1", "exit 1")
+
+
+@timeout(180)
+def test_writes_on_zfs_commit_no_pool_and_count_for_du(box):
+    node, folder = node_on_zfs(box)
+    volume = DiskVolume.on_disks(node, "disperse", options=SHARDS)
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, 3)
+    with open(mount / "image", "wb", buffering=0) as file:
+        file.write(b"x" * (6 << 20))
+        for offset in (0, 1 << 20, 5 << 20):
+            os.fsync(file.fileno())
+            os.pwrite(file.fileno(), b"y", offset)
+    wait_for("the block count", lambda: (mount / "image").stat().st_blocks * 512 == 6 << 20)
+    os.truncate(mount / "image", 5 << 20)
+    assert (mount / "image").stat().st_blocks * 512 == 5 << 20
+
+    DiskVolume.on_disks(node, "single", options=[("performance.delegations", "write")], name="small")
+    small = node.mount(node, "small")
+    (small / "d").mkdir()
+    for number in range(30):
+        (small / f"d/{number}").write_text("content")
+    run(["sync", small / "d"])
+    assert (folder / "commits").read_text() == ""
