@@ -5,6 +5,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
+#include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/syncing_worker.h"
 
@@ -51,6 +52,8 @@ void test_durability(Cluster& cluster) {
   workers.reserve(applications);
   for (std::size_t i = 0; i < applications; ++i)
     workers.emplace_back(cluster, i % Cluster::clients, i + 1).prepare();
+  if (cluster.shape().is_dispersed() && cluster.streams().phases.one_in(3))
+    lose_overwrites_of_old_fragments(cluster);
   Domains unused(cluster.trace(), 0, false);
   Operator keeper(cluster, unused);
   bool is_recovered = true;

@@ -1,4 +1,4 @@
-// Changes old files without a sync, and cuts the power of one brick of each group.
+// Changes old files without a sync, and cuts the power of one brick of each group or of all.
 #include "tests/sim/old_files.h"
 
 #include <fmt/ranges.h>
@@ -11,6 +11,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"
+#include "tests/sim/synced_file.h"
 
 namespace ashlar::sim {
 namespace {
@@ -57,7 +58,55 @@ Result<Void> change_old_files(Cluster& cluster) {
   return Void{};
 }
 
+Result<Void> overwrite_old_files(Cluster& cluster) {
+  const Using process(cluster.client(0));
+  Session session(cluster, *process, old_files_owner);
+  const std::size_t count = 1 + cluster.streams().phases.below(old_paths.size());
+  for (std::size_t i = 0; i < count; ++i) TRY_VOID(write_old_file(session, old_paths.at(i), 0, 2));
+  return Void{};
+}
+
+Result<Void> check_overwritten_files(Cluster& cluster) {
+  const Using process(cluster.client(1));
+  Session session(cluster, *process, old_files_owner);
+  SyncedContent content;
+  content.synced({{0, 1}});
+  content.may_write(0, 2);
+  for (const char* path : old_paths) {
+    TRY(const Session::Place place, session.find(path));
+    if (!place.stat) return fail(Errno::noent, "sim", path);
+    TRY(const Open::Reply opened, session.open(place, O_RDONLY));
+    TRY(const std::string data, session.read_bytes(opened.fd));
+    if (const auto objection = content.objection(data, cluster.volume().block_bytes()))
+      cluster.trace().wrong("{} after the power loss: {}", path, *objection);
+  }
+  return Void{};
+}
+
 }  // namespace
+
+void lose_overwrites_of_old_fragments(Cluster& cluster) {
+  constexpr std::uint64_t changes_max = 40;
+  RandomStream& random = cluster.streams().phases;
+  const std::vector<std::size_t> bricks = cluster.volume().bricks();
+  Result<Void> done = create_old_files(cluster);
+  this_fiber::sleep_for(aging_time);
+  for (const std::size_t brick : bricks)
+    cluster.file_system(brick).expect_power_loss(random.below(changes_max));
+  if (done) done = overwrite_old_files(cluster);
+  reached("all bricks lose power after overwrites of old fragments");
+  cluster.trace().add(Trace::fault, "* bricks {} lose power", fmt::join(bricks, ", "));
+  ++cluster.fault_phases;
+  cluster.may_be_behind = true;
+  Nursery at_once;
+  for (const std::size_t brick : bricks)
+    at_once.spawn([&cluster, brick] { cluster.cut_power(brick); });
+  at_once.join();
+  for (const std::size_t brick : bricks) cluster.start_brick(brick);
+  if (!settle(cluster)) return cluster.trace().wrong("recovery does not finish");
+  if (done) done = check_overwritten_files(cluster);
+  if (!done) cluster.trace().wrong("the old files cannot be used: {}", describe(done.error()));
+}
 
 std::set<std::string> lose_changes_of_old_files(Cluster& cluster) {
   std::set<std::string> paths(old_paths.begin(), old_paths.end());

@@ -14,4 +14,9 @@ namespace ashlar::sim {
 /// the paths that it has created. No other fault may be active. Suspends.
 std::set<std::string> lose_changes_of_old_files(Cluster& cluster);
 
+/// Creates files, lets a checkpoint make them durable, and overwrites them. All bricks then lose
+/// power, and each file must have its old or its new content. No other fault may be active.
+/// Suspends.
+void lose_overwrites_of_old_fragments(Cluster& cluster);
+
 }  // namespace ashlar::sim

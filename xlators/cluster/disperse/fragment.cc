@@ -1,6 +1,7 @@
 // Derives a fragment's condition from its sync mark, undo log and length.
 #include "xlators/cluster/disperse/fragment.h"
 
+#include "protocol/disperse/checkpoint.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/recovery_keys.h"
 
@@ -37,6 +38,10 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
     const std::uint64_t now_s = number(disperse_keys::brick_time);
     fragment.first_write_age_s = now_s - std::min(now_s, mark.first_write_s);
     fragment.last_write_age_s = now_s - std::min(now_s, mark.last_write_s);
+    // After a power loss, the test below must agree, even if the clock has gone back a little.
+    constexpr std::uint64_t clock_margin_s = 60;
+    fragment.is_checkpointed =
+        mark.last_write_s + clock_margin_s < number(disperse_keys::checkpointed_at);
     const bool has_overwrites = logged && logged == mark.base;
     if (fragment.is_unverified && mark.token != number(recovery_keys::token)) {
       // An overwrite may have reached the disk without the time in the mark.

@@ -22,6 +22,7 @@ struct Fragment {
   bool has_failed = false, is_unreadable = false;
   bool has_undo_log = false;         ///< The brick keeps an undo log, needed or not.
   bool is_rolled_back = false;       ///< `durable` has the same content as `base`.
+  bool is_checkpointed = false;      ///< It is on the disk, although its mark does not say so.
   std::optional<SyncPoint> durable;  ///< The content is on the disk in this state.
   std::optional<SyncPoint> base;     ///< The brick can roll back to this state.
   /// Seconds since the first and the last write that is not known to be durable.

@@ -9,6 +9,7 @@
 #include "core/xlator.h"
 #include "index_store.h"
 #include "protocol/brick/own_damage.h"
+#include "protocol/disperse/checkpoint.h"
 #include "protocol/recovery_keys.h"
 #include "recovery.h"
 #include "watchlist.h"
@@ -145,6 +146,8 @@ class Index final : public Xlator {
     std::optional<std::int64_t> since = recovery_.unverified_since();
     Result<typename F::Reply> reply = send();
     if (!since) since = recovery_.unverified_since();
+    if (reply && !since && reply->xdata.contains(disperse_keys::checkpointed_at))
+      reply->xdata.set_int(disperse_keys::checkpointed_at, recovery_.stored_checkpoint_s());
     if (!is_asked || !since) return reply;
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
     xdata.set_int(recovery_keys::unverified_since, *since);

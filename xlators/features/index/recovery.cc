@@ -31,6 +31,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
                       : settings_.mount;
   const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
   record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
+  has_synced_ = last && is_complete;
   const bool has_crashed = last && last->has_lost_cache(record_.mount);
   if (has_crashed)
     log_.warning(
@@ -96,6 +97,7 @@ Result<Void> Recovery::sync() {
   const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
+    has_synced_ = true;
     if (!record_.is_unverified) record_.checkpoint_s = began_s;
     return Void{};
   }
@@ -111,6 +113,7 @@ Result<Void> Recovery::sync() {
 Errno Recovery::store() {
   const RecoveryRecord record = record_;
   const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
+  stored_checkpoint_s_ = stored == Errno::ok ? record.checkpoint_s : 0;
   if (stored != Errno::ok)
     log_.warning("cannot write {}/recovery: {}; the brick retries at its next checkpoint",
                  settings_.directory, describe(stored));

@@ -41,6 +41,9 @@ class Recovery {
   std::optional<std::int64_t> unverified_since() const {
     return record_.is_unverified ? std::optional(record_.checkpoint_s) : std::nullopt;
   }
+  /// The checkpoint that a recovery would find, or 0 if an earlier process may have left changes
+  /// that no checkpoint has covered.
+  std::int64_t stored_checkpoint_s() const { return has_synced_ ? stored_checkpoint_s_ : 0; }
   /// See recovery_keys::token.
   std::int64_t token() const { return record_.token; }
 
@@ -66,7 +69,8 @@ class Recovery {
   RecoveryFile file_;
   RecoveryRecord record_;
   Mutex mutex_;  ///< Orders syncs and updates of the record.
-  bool is_started_ = false;
+  bool is_started_ = false, has_synced_ = false;
+  std::int64_t stored_checkpoint_s_ = 0;
 };
 
 }  // namespace ashlar

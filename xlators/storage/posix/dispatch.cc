@@ -9,6 +9,7 @@
 #include "protocol/fops/effects.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
+#include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 #include "xlators/storage/posix/snapshots/capture.h"
@@ -47,6 +48,14 @@ bool changes_fragment_state(const Dict& xdata) {
          xdata.contains(disperse_keys::writes_committed);
 }
 
+/// Whether the write leaves its fragment with a durable undo log, by which recovery finds the file.
+bool is_logged(const Write& op) {
+  const auto base = SyncPoint::decode(op.xdata.get_bytes(disperse_keys::write_base));
+  if (!base || op.data.empty() || !VersionedWrite::of(op.xdata)) return false;
+  const std::vector<write_ranges::Range> ranges = write_ranges::of(op);
+  return !ranges.empty() && ranges.front().offset < base->length;
+}
+
 /// Returns the first byte that the fop may replace in the file's present blocks. A truncation and a
 /// new hole do that too, because they fill the rest of a block with zeros.
 template <class F>
@@ -54,7 +63,7 @@ std::optional<std::uint64_t> offset_of_overwrite(const F& op) {
   const std::optional<Effects::Range> range = changed_range(op);
   if (!range) return std::nullopt;
   if constexpr (std::same_as<F, Write>) {
-    if (append_keys::is_append(op)) return std::nullopt;
+    if (append_keys::is_append(op) || is_logged(op)) return std::nullopt;
     if (write_ranges::has_list(op)) return 0;
   }
   const bool frees_all_blocks = AnyOf<F, Open, Truncate, Ftruncate> && range->begin == 0;
@@ -71,6 +80,18 @@ std::uint64_t bytes_to_allocate(const F& op) {
     return std::min<std::uint64_t>(op.size, bytes_max);
   else
     return 0;
+}
+
+/// Whether the fop may change the data of an existing file, or the version of a fragment.
+template <class F>
+bool changes_content(const F& op) {
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    return op.dict.get_bytes(disperse_keys::version).value_or("").find_first_not_of('\0') !=
+           std::string_view::npos;
+  else if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    return op.dict.contains(disperse_keys::undo_last_write);
+  else
+    return changed_range(op).has_value();
 }
 
 template <class F>
@@ -226,6 +247,14 @@ template <class F>
 Result<typename F::Reply> Posix::serve_recorded(Call& call, F& op) {
   TRY_VOID(record_recent(call, op, true));
   Result<typename F::Reply> reply = serve_beside_capture(call, op);
+  if constexpr (std::same_as<F, Put>) {
+    if (reply) changed_files_.add(reply->stat.gfid);
+  } else if (changes_content(op)) {
+    if (const Inode* inode = effects_of(op).object)
+      changed_files_.add(inode->gfid());
+    else
+      changed_files_.add_all();
+  }
   if constexpr (AnyOf<F, Rename, Link>)
     if (reply && moved_while_listing_) moved_while_listing_->insert(reply->stat.gfid);
   // The change has been made, so the caller must get its outcome.

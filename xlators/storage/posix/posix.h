@@ -28,6 +28,7 @@
 #include "xlators/storage/posix/entry/busy_names.h"
 #include "xlators/storage/posix/entry/removal_log.h"
 #include "xlators/storage/posix/entry/sorted_directories.h"
+#include "xlators/storage/posix/fragments/changed_files.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
 #include "xlators/storage/posix/recent/recent_index.h"
@@ -520,6 +521,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Mutex listing_recent_;
   Gate changes_;
   BusyNames busy_names_;
+  ChangedFiles changed_files_;
   RemovalLog removal_log_{lane().now()};
   SortedDirectories sorted_directories_{lane(), nursery_};
   std::shared_ptr<Capture> capture_;  ///< The latest one.

@@ -47,17 +47,20 @@ Answers<Fxattrop> HeldLock::request(ChildSet targets, const Dict& xdata, const C
 /// Finds the last state that is durable on all members, if they agree on one.
 void HeldLock::find_base() {
   const Fragment& first = fragments_[members_.front()];
-  bool has_recent_base = first.base.has_value();
+  bool has_recent_base = first.base.has_value(), is_durable = true;
   std::uint64_t age_s = 0;
   is_synced_ = true;
   for (const std::size_t child : members_) {
     const Fragment& one = fragments_[child];
-    is_synced_ &= one.durable == current_point() && !one.has_undo_log;
+    const bool is_marked = one.durable == current_point() && !one.has_undo_log;
+    is_synced_ &= is_marked;
+    is_durable &= is_marked || one.is_checkpointed;
     has_recent_base &= one.base == first.base && !one.durable && !one.is_unverified;
     has_undo_log_ |= one.has_undo_log;
     age_s = std::max(age_s, one.first_write_age_s);
   }
-  if (is_synced_ || size_ == 0) {
+  if (is_durable && !is_synced_) reached("disperse: a checkpoint stands in for the sync of a file");
+  if (is_durable || size_ == 0) {
     base_ = current_point();
   } else if (has_recent_base && std::cmp_less(age_s, unsynced_age_max.count())) {
     base_ = first.base;

@@ -71,9 +71,10 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
                                    because(opened) +
                                    "; repair the file system or replace the brick");
   if (const Errno opened = brick->undo_logs_->open(*brick); opened != Errno::ok)
-    return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/undo" +
-                                   because(opened) +
-                                   "; repair the file system or replace the brick");
+    return brick->fail(opened,
+                       "cannot recover the logs in " + brick->path() + "/.glusterfs/undo" +
+                           because(opened) +
+                           "; free some space, repair the file system or replace the brick");
   recover_changes(*brick, log);
   return brick;
 }
@@ -240,6 +241,7 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
            st.st_nlink == 1))
         spared.push_back(entry);
   }
+  spared.emplace_back(UndoSlots::file_name);
   salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
   if (const Result<Void> loaded = salvage_->load(spared); !loaded)
     return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +

@@ -66,6 +66,7 @@ std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ip
     }
     case Request::checkpoint:
     case Request::failed_checkpoint: {
+      if (request == Request::checkpoint) changed_files_.end_checkpoint();
       if (!checksums.epochs().is_enabled()) break;
       const Errno stored =
           offload([&] { return checksums.epochs().advance(request == Request::checkpoint); });

@@ -92,7 +92,15 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
     TRY_VOID(store_mark(file, mark));
   }
   if (!write.base) return Void{};
-  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges);
+  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first);
+}
+
+Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base) {
+  TRY(const std::optional<SyncMark> old, read_sync_mark(file));
+  SyncMark mark = old.value_or(SyncMark{});
+  mark.base = base;
+  mark.synced.reset();
+  return store_mark(file, mark);
 }
 
 Result<Void> mark_fragment_failed(const Node& file) {

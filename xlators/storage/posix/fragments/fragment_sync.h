@@ -32,6 +32,8 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
 /// After such a write has left the fragment with other bytes than its version says: keeps clients
 /// from using the fragment until heal or a rollback has repaired it.
 Result<Void> mark_fragment_failed(const Node& file);
+/// Repeats the marking for a write that may have reached the disk although its mark has not.
+Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base);
 /// Whether the file is a fragment whose data a failed sync has put in doubt. cost  1 syscall
 bool has_recent_unsynced_writes(const Node& file, std::uint64_t now_s);
 

@@ -6,13 +6,16 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <cstring>
 #include <span>
 #include <vector>
 
-#include "core/file_read.h"
 #include "core/invariant.h"
+#include "core/reached.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/data/data_file.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
+#include "xlators/storage/posix/fragments/whole_io.h"
 
 namespace ashlar::posix {
 namespace {
@@ -52,24 +55,6 @@ void add_range(Ranges& ranges, std::uint64_t begin, std::uint64_t end) {
     end = std::max(end, at->second);
   }
   ranges.emplace(begin, end);
-}
-
-Result<Void> put_all(int fd, std::span<const std::byte> data, std::uint64_t offset) {
-  while (!data.empty()) {
-    const ssize_t put = ::pwrite(fd, data.data(), data.size(), static_cast<off_t>(offset));
-    if (put < 0 && errno == EINTR) continue;
-    if (put <= 0) return fail(put < 0 ? last_errno() : Errno::nospc);
-    data = data.subspan(static_cast<std::size_t>(put));
-    offset += static_cast<std::uint64_t>(put);
-  }
-  return Void{};
-}
-
-/// False if the file ends before `data` is full.
-Result<bool> get_all(int fd, std::span<std::byte> data, std::uint64_t offset) {
-  const ssize_t got = data.empty() ? 0 : read_fully(fd, data.data(), data.size(), offset);
-  if (got < 0) return fail(static_cast<Errno>(-got));
-  return static_cast<std::size_t>(got) == data.size();
 }
 
 Errno put_zeros(const DataFile& file, std::uint64_t offset, std::uint64_t bytes) {
@@ -186,11 +171,52 @@ struct UndoAppender {
 Errno UndoLogs::open(const Brick& brick) {
   brick_ = &brick;
   private_dir_ = brick.private_dir();
+  const auto recovered =
+      slots_.open(brick, [this](const UndoSlots::Copy& copy) { return recover(copy); });
+  if (!recovered) return recovered.error().code;
   const Result<std::vector<std::string>> names = list_directory(undo_directory, private_dir_);
   if (!names) return names.error().code;
   for (const std::string& name : *names)
     if (const auto gfid = Gfid::parse(name)) logs_.emplace(*gfid, std::make_shared<Index>());
   return Errno::ok;
+}
+
+/// Leaves the log and the fragment's mark as a sync of both would have left them.
+Result<Void> UndoLogs::recover(const UndoSlots::Copy& copy) {
+  Descriptor log;
+  if (copy.is_ahead_of_journal) {
+    UndoRecord first;
+    if (copy.log.size() < sizeof first) return fail(Errno::io);
+    std::memcpy(&first, copy.log.data(), sizeof first);
+    const Descriptor fragment = brick_->open_file(copy.gfid, O_RDONLY);
+    if (!fragment && errno == ENOENT) return Void{};
+    if (!fragment) return fail(last_errno());
+    reached("brick: a slot shows an overwrite that the journal has lost");
+    TRY_VOID(mark_fragment_overwritten(Node::of_fd(fragment.get()), first.base));
+    TRY(log, create_log(copy.gfid));
+  } else {
+    Result<Descriptor> found = open_log(copy.gfid);
+    if (!found && found.error() == Errno::noent) return Void{};
+    TRY(log, std::move(found));
+    TRY(const bool is_its_log, copy.belongs_to(log.get()));
+    if (!is_its_log) return Void{};
+    reached("brick: an undo log gets its content from a slot");
+  }
+  TRY_VOID(put_all(log.get(), copy.log, 0));
+  Index unsynced;
+  return sync_log(log.get(), unsynced);
+}
+
+std::vector<Gfid> UndoLogs::files() {
+  const std::lock_guard lock(mutex_);
+  std::vector<Gfid> gfids;
+  for (const auto& [gfid, index] : logs_) gfids.push_back(gfid);
+  return gfids;
+}
+
+bool UndoLogs::has_log(const Gfid& gfid) {
+  const std::lock_guard lock(mutex_);
+  return logs_.contains(gfid);
 }
 
 Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {
@@ -208,9 +234,8 @@ Result<std::shared_ptr<UndoLogs::Index>> UndoLogs::find(const Gfid& gfid) {
   };
   TRY(loaded.file_bytes, for_each_record(private_dir_, gfid, collect));
   // The last process may have been killed before it synced the last records.
-  TRY(const int fd, open_for_writing(gfid, loaded));
-  const Descriptor log(fd);
-  if (::fdatasync(log.get()) != 0) return fail(last_errno());
+  TRY(const Descriptor log, open_log(gfid));
+  TRY_VOID(sync_log(log.get(), loaded));
   *index = std::move(loaded);
   return index;
 }
@@ -220,30 +245,55 @@ Result<std::optional<SyncPoint>> UndoLogs::base_of(const Gfid& gfid) {
   return index ? index->base : std::nullopt;
 }
 
-/// The caller closes the descriptor.
-Result<int> UndoLogs::open_for_writing(const Gfid& gfid, Index& index) const {
-  constexpr int flags = O_CREAT | O_WRONLY | O_CLOEXEC | O_NOFOLLOW;
-  const std::string path = undo_path(gfid);
-  if (!index.has_durable_name) {
-    if (::mkdirat(private_dir_, undo_directory, 0700) == 0)
-      if (const Errno synced = sync_directory(".", private_dir_); synced != Errno::ok)
-        return fail(synced);
-    const Descriptor log(::openat(private_dir_, path.c_str(), flags, 0600));
-    if (!log) return fail(last_errno());
+Result<Descriptor> UndoLogs::open_log(const Gfid& gfid, int flags) const {
+  Descriptor log(::openat(private_dir_, undo_path(gfid).c_str(),
+                          flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0600));
+  if (!log) return fail(last_errno());
+  return log;
+}
+
+/// Replaces the file, so that no slot has a copy of it.
+Result<Descriptor> UndoLogs::create_log(const Gfid& gfid) const {
+  if (::mkdirat(private_dir_, undo_directory, 0700) == 0)
+    if (const Errno synced = sync_directory(".", private_dir_); synced != Errno::ok)
+      return fail(synced);
+  if (::unlinkat(private_dir_, undo_path(gfid).c_str(), 0) != 0 && errno != ENOENT)
+    return fail(last_errno());
+  return open_log(gfid, O_CREAT);
+}
+
+/// The name comes last, because on XFS and ext4 the first sync has committed it.
+Result<Void> UndoLogs::sync_log(int log, Index& index) {
+  TRY_VOID(put_all(log, index.unsynced, 0));
+  if (::fdatasync(log) != 0) return fail(last_errno());
+  if (!index.has_durable_name)
     if (const Errno synced = sync_directory(undo_directory, private_dir_); synced != Errno::ok)
       return fail(synced);
-    index.has_durable_name = true;
-  }
-  const int fd = ::openat(private_dir_, path.c_str(), flags, 0600);
-  if (fd < 0) return fail(last_errno());
-  return fd;
+  index.has_durable_name = true;
+  index.unsynced = {};
+  index.slot.reset();
+  return Void{};
+}
+
+/// Returns false if the log itself has to be synced.
+bool UndoLogs::copy_to_slot(const Gfid& gfid, int log, std::uint64_t bytes, Index& index) {
+  if (!brick_->has_ordered_journal() || bytes > UndoSlots::log_bytes_max) return false;
+  std::vector<std::byte> content(bytes);
+  if (!get_all(log, content, 0).value_or(false)) return false;
+  index.is_reusable = false;
+  Result<UndoSlots::Hold> slot = slots_.store(gfid, log, content);
+  if (!slot) return false;
+  index.slot = *std::move(slot);
+  index.unsynced = std::move(content);
+  return true;
 }
 
 Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
-                            std::span<const write_ranges::Range> ranges) {
+                            std::span<const write_ranges::Range> ranges, bool is_first_write) {
   if (write_ranges::total_size(ranges) == 0 || ranges.front().offset >= base.length) return Void{};
   TRY(std::shared_ptr<Index> index, find(gfid));
-  if (!index) {
+  const bool is_new = !index;
+  if (is_new) {
     index = std::make_shared<Index>(Index{.is_loaded = true, .base = {}, .saved = {}});
     std::lock_guard lock(mutex_);
     logs_.emplace(gfid, index);
@@ -260,8 +310,9 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
       missing.push_back(needed);
   if (missing.empty()) return Void{};
 
-  TRY(const int opened, open_for_writing(gfid, *index));
-  const Descriptor log(opened);
+  const bool needs_file = index->file_bytes == 0 && !index->is_reusable;
+  TRY(const Descriptor log, needs_file ? create_log(gfid) : open_log(gfid));
+  if (needs_file) *index = Index{.is_loaded = true, .is_reusable = true};
   UndoAppender appender{log.get(), brick_->file_system(), file,
                         base,      index->saved,          index->file_bytes};
   std::uint64_t reached = 0;
@@ -269,7 +320,8 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
     TRY(reached, appender.append(std::max(range.offset, reached), range.end()));
     range.size = reached - range.offset;
   }
-  if (::fdatasync(log.get()) != 0) return fail(last_errno());
+  if (!is_new || !is_first_write || !copy_to_slot(gfid, log.get(), appender.file_bytes, *index))
+    TRY_VOID(sync_log(log.get(), *index));
   index->base = base;
   index->file_bytes = appender.file_bytes;
   for (const write_ranges::Range& range : missing)
@@ -280,6 +332,10 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
 Result<Void> UndoLogs::restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base) {
   TRY(const std::shared_ptr<Index> index, find(gfid));
   if (!index || index->base != base) return Void{};
+  if (index->slot) {
+    TRY(const Descriptor log, open_log(gfid));
+    TRY_VOID(sync_log(log.get(), *index));
+  }
   const auto put = [&](const UndoRecord& record, std::span<const std::byte> saved) -> Result<Void> {
     const Errno outcome = record.is_hole != 0 ? put_zeros(file, record.offset, record.bytes)
                                               : file.write_all(saved, record.offset);
@@ -292,10 +348,10 @@ Result<Void> UndoLogs::restore(const Gfid& gfid, const DataFile& file, const Syn
 }
 
 void UndoLogs::remove(const Gfid& gfid) {
-  {
-    std::lock_guard lock(mutex_);
-    if (logs_.erase(gfid) == 0) return;
-  }
+  std::unique_lock lock(mutex_);
+  const auto removed = logs_.extract(gfid);  // keeps its slot until the file is gone
+  lock.unlock();
+  if (!removed) return;
   ::unlinkat(private_dir_, undo_path(gfid).c_str(),
              0);  // the next start finds a leftover
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/disperse/checkpoint.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
@@ -182,6 +183,12 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
   });
   if (outcome && op.xdata.contains(disperse_keys::rebuilt))
     writeback_errors_.record_rebuilt_fragment(target.gfid());
+  // features/index fills in the time. Without an ordered journal, the undo log of the next write
+  // could survive without the mark, and the fragment would still count as durable.
+  if (outcome && outcome->xdata.contains(disperse_keys::fragment_length) &&
+      brick_->has_ordered_journal() && !changed_files_.may_contain(target.gfid()) &&
+      !brick_->undo_logs().has_log(target.gfid()))
+    outcome->xdata.set_int(disperse_keys::checkpointed_at, 0);
   if (outcome) add_fd_counts(op.xdata, &target.inode(), outcome->xdata);
   return outcome;
 }

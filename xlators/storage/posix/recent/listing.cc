@@ -103,7 +103,10 @@ Result<std::vector<Gfid>> Posix::expand_recent(std::span<const Gfid> gfids, std:
 
 /// Returns sorted gfids. Suspends.
 Result<std::vector<Gfid>> Posix::find_recent(std::int64_t since_s) {
+  // An overwrite with an undo log may have lost its entry. The removal of the log makes a new one.
+  const std::vector<Gfid> logged = brick_->undo_logs().files();
   TRY(std::vector<Gfid> left, recent_->read(since_s));
+  left.insert(left.end(), logged.begin(), logged.end());
   std::vector<Gfid> changed;
   TRY(left, expand_recent(left, since_s, false, changed));
   // Most of the others have been removed. But a rename hides all directories below it for a moment,
@@ -165,6 +168,7 @@ std::optional<Result<Ipc::Reply>> Posix::serve_recent(const Ipc& op) {
   if (op.op == recovery_keys::list_recent_ipc) return list_recent(op.xdata);
   if (op.op == recovery_keys::begin_period_ipc) {
     recent_->begin_period();
+    changed_files_.begin_checkpoint();
   } else if (op.op == recovery_keys::trim_recent_ipc) {
     if (!listing_recent_.is_locked()) recent_list_.reset();
     if (!nursery_.is_closing()) nursery_.spawn([this] { recent_->trim(); });

@@ -434,6 +434,64 @@ TEST_F(DurabilityTest, UndoLogsGoWhenTheFileIsUnlocked) {
   }));
 }
 
+/// Writes into the file "old", and returns how often the client has synced it before that write.
+std::ptrdiff_t syncs_before_overwrite(Scene& scene) {
+  Gate& gate = SimGroup::gate(*scene.graph, 0);
+  scene.fd = open_file(scene.client, "old");
+  gate.seen.clear();
+  scene.write(100, 10);
+  return std::ranges::count(gate.seen, "fsync");
+}
+
+TEST_F(DurabilityTest, AnOldFileReturnsToItsCheckpointWhateverIsLeftOfItsUndoLog) {
+  REQUIRE_BRICKS(simulate(5, large_group, [](SimGroup& group) {
+    Scene scene(group);
+    make_file(scene.client, "old", scene.content);
+    this_fiber::sleep_for(3min);
+    std::vector<Image> before(group.size());
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      before[brick] = Image::of(scene.path(brick, "old"));
+    EXPECT_EQ(syncs_before_overwrite(scene), 0);
+    const std::string log = ".glusterfs/undo/" + scene.fd->gfid().text();
+    scene.cut_power_of_all();
+    scene.stop_client();
+    // Three bricks lose the content of the log, and three all changes in their journals.
+    for (const std::size_t brick : {0U, 1U, 2U}) put_data(scene.path(brick, log), "");
+    for (const std::size_t brick : {3U, 4U, 5U}) {
+      lose(scene.path(brick, "old"), before[brick], Loss::xattrs);
+      ASSERT_TRUE(std::filesystem::remove(scene.path(brick, log)));
+      std::filesystem::remove_all(scene.path(brick, ".glusterfs/last-changes"));
+      const std::uint64_t none = 0;
+      ASSERT_EQ(::setxattr(scene.path(brick, ".glusterfs/unlink").c_str(), "trusted.undo-serial",
+                           &none, sizeof none, XATTR_REPLACE),
+                0);
+    }
+    group.start_all();
+    EXPECT_TRUE(read_anew(group, "old") == scene.content);
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      EXPECT_TRUE(Image::of(scene.path(brick, "old")).data == before[brick].data) << brick;
+      group.stop(brick);
+      group.start(brick);
+      EXPECT_FALSE(std::filesystem::exists(scene.path(brick, log))) << "the copy is obsolete";
+    }
+  }));
+}
+
+/// Heal and GlusterFS's clients also change a fragment without touching its mark.
+TEST_F(DurabilityTest, ACheckpointDoesNotCoverALaterWriteThatTheMarkOmits) {
+  REQUIRE_BRICKS(simulate(5, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    make_file(scene.client, "old", noise(8192));
+    this_fiber::sleep_for(3min + 10s);
+    const std::string mark = Image::of(scene.path(0, "old")).xattrs["trusted.ec.synced"];
+    ASSERT_TRUE(scene.client.write(open_file(scene.client, "old"), 8192, "appended"));
+    this_fiber::sleep_for(3s);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      Image{.xattrs = {{"trusted.ec.synced", mark}}}.restore_xattrs(scene.path(brick, "old"));
+    EXPECT_EQ(syncs_before_overwrite(scene), 1);
+  }));
+}
+
 TEST_F(DurabilityTest, NewFilesAndSequentialWritesAreNotSynced) {
   REQUIRE_BRICKS(simulate(6, small_group, [](SimGroup& group) {
     Scene scene(group);
