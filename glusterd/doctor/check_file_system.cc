@@ -13,6 +13,7 @@
 #include "core/files.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/process.h"
+#include "glusterd/state/state.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
