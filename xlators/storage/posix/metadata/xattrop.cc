@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/disperse/checkpoint.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
@@ -53,7 +54,10 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   }
   if (!is_zero(operand)) {
     current = xattrop_result(type, current, operand);
-    const Errno set = node.set_xattr(name.c_str(), current, 0);
+    // A missing counter reads as zero. Without this one, a fragment's xattrs can fit in its inode.
+    const bool is_clean = got >= 0 && name == names::disperse_counter && is_zero(current);
+    const Errno set =
+        is_clean ? node.remove_xattr(name.c_str()) : node.set_xattr(name.c_str(), current, 0);
     if (set != Errno::ok) return fail(set);
   }
   reply.set_bytes(key, std::move(current));
@@ -179,6 +183,12 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
   });
   if (outcome && op.xdata.contains(disperse_keys::rebuilt))
     writeback_errors_.record_rebuilt_fragment(target.gfid());
+  // features/index fills in the time. Without an ordered journal, the undo log of the next write
+  // could survive without the mark, and the fragment would still count as durable.
+  if (outcome && outcome->xdata.contains(disperse_keys::fragment_length) &&
+      brick_->has_ordered_journal() && !changed_files_.may_contain(target.gfid()) &&
+      !brick_->undo_logs().has_log(target.gfid()))
+    outcome->xdata.set_int(disperse_keys::checkpointed_at, 0);
   if (outcome) add_fd_counts(op.xdata, &target.inode(), outcome->xdata);
   return outcome;
 }
