@@ -26,6 +26,7 @@ _TARGETS: dict[tuple[str, str], dict[Kind, float]] = {
         apps.Compiler: 42, apps.GitClone: 5.8, apps.GitStatus: 1.2, apps.GitCheckout: 12, apps.Rsync: 7.2,
         apps.SqliteInsert: 14, apps.SqliteWalInsert: 4, apps.SqliteSelect: 1, apps.Pgbench: 3.2,
         apps.ImageWrite: 1.3, apps.ImageDsyncWrite: 1.3, apps.ImageHoleWrite: 3, apps.Append: 2.5,
+        apps.ImageConcurrentWrite: 1.7,
     },
     ("replica-3", "write delegations"): {apps.Rsync: 1.5},
     ("2x3", "default"): {apps.Compiler: 48, apps.DataSet: 0.3, apps.Rsync: 11},

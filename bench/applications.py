@@ -1,5 +1,6 @@
 """The workloads of the application rows. Each one runs an ordinary program and fails if its result is wrong."""
 
+import fcntl
 import functools
 import json
 import os
@@ -281,6 +282,33 @@ class GitCheckout(_Repository):
             self.refresh_index(top)
 
 
+class Sessions(Workload):
+    """Updates each of 20 files in turn under an flock, as PHP does with the sessions of its users."""
+
+    name, unit, directory = "session file", "updates/s", "sessions"
+    _passes = 0
+
+    def create(self) -> None:
+        for number in range(self.scaled(20)):
+            (self.original / str(number)).write_bytes(b"%500d" % 0)
+
+    def run(self, trial: Trial) -> None:
+        names, passes = sorted(os.listdir(self.original)), 5
+        with trial.client() as top:
+            def update_all() -> None:
+                for name in names * passes:
+                    fd = os.open(top / name, os.O_RDWR | os.O_CREAT)
+                    fcntl.flock(fd, fcntl.LOCK_EX)
+                    os.pwrite(fd, b"%500d" % (int(os.read(fd, _BLOCK_BYTES)) + 1), 0)
+                    os.close(fd)
+
+            trial.measure(len(names) * passes, update_all)
+        self._passes += passes
+        with trial.witness() as top:
+            found = {int((top / name).read_bytes()) for name in names}
+        assert found == {self._passes}, f"the sessions have counted {found} updates"
+
+
 class Append(Workload):
     """Opens an existing file for each line, as `echo LINE >> FILE` does."""
 
@@ -418,6 +446,7 @@ class ImageWrite(Workload):
     name, unit, directory = "image write + fdatasync", "writes/s", "image"
     needs_shards = True
     file, durability = "full", "--fdatasync=1"
+    engine, depth = "psync", 1
 
     def size_mib(self) -> int:
         return self.scaled(256)
@@ -432,13 +461,14 @@ class ImageWrite(Workload):
         with trial.client() as top:
             def write() -> float:
                 argv = ["fio", "--name=image", f"--filename={self.file}", "--allow_file_create=0", "--rw=randwrite",
-                        "--bs=4k", "--direct=1", "--ioengine=psync", self.durability, "--end_fsync=1",
+                        "--bs=4k", "--direct=1", f"--ioengine={self.engine}", f"--iodepth={self.depth}",
+                        self.durability, "--end_fsync=1",
                         f"--number_ios={writes}", f"--buffer_pattern=0x{pattern.hex()}", f"--write_iolog={log}",
                         "--output-format=json"]
                 text = run(argv, cwd=top, timeout_s=_LIMIT_S).stdout
                 return float(json.loads(text[text.index("{"):])["jobs"][0]["write"]["runtime"]) / 1000
 
-            trial.measure(writes, write)
+            trial.measure(writes, write, self.depth)
         offsets = {int(line.split()[-2]) for line in log.read_text().splitlines() if " write " in line}
         assert len(offsets) == writes, f"fio has written {len(offsets)} blocks"
         with trial.witness() as top:
@@ -454,6 +484,11 @@ class ImageWrite(Workload):
 
 class ImageDsyncWrite(ImageWrite):
     name, durability = "image write with O_DSYNC", "--sync=dsync"
+
+
+class ImageConcurrentWrite(ImageDsyncWrite):
+    name = "image write with O_DSYNC, depth 8"
+    engine, depth = "libaio", 8
 
 
 class ImageHoleWrite(ImageWrite):
@@ -472,5 +507,5 @@ class ImageHoleWrite(ImageWrite):
 
 WORKLOADS: list[type[Workload]] = [
     Compiler, DataSet, GitClone, GitStatus, GitCheckout, Rsync, SqliteInsert, SqliteWalInsert, SqliteSelect, Pgbench,
-    ImageWrite, ImageDsyncWrite, ImageHoleWrite, SharedRecords, Append,
+    ImageWrite, ImageDsyncWrite, ImageConcurrentWrite, ImageHoleWrite, SharedRecords, Append, Sessions,
 ]

@@ -150,10 +150,14 @@ def parse_name(name):
     return product, [one.split("=", 1) for one in settings]
 
 
+def managed_products(box, options):
+    return {"gluster": box.theirs, "ashlar": box.ours, "baseline": Product("ashlar", options.prefix, options.baseline)}
+
+
 def make(box, names, options, store):
     """The contenders of these names, all mounted."""
     made = []
-    managed = {"gluster": box.theirs, "ashlar": box.ours, "baseline": Product("ashlar", options.prefix, options.baseline)}
+    managed = managed_products(box, options)
     for name in names:
         product, settings = parse_name(name)
         if product in managed:

@@ -110,8 +110,9 @@ def run_fuzz_target(target: str, runner: Runner) -> Counts:
 
 def run_bench_smoke(runner: Runner) -> Counts:
     build = runner.build()
-    return tallied(ROOT / "tools/bench", "--smoke", "--build", build, "--image", build / "stage",
-                   "--json", build / "bench-smoke.json")
+    smoke = (ROOT / "tools/bench", "--smoke", "--build", build, "--image", build / "stage",
+             "--json", build / "bench-smoke.json")
+    return tallied(*smoke, "--disks", "ssd", "--volume", "replica-3") + tallied(*smoke)
 
 
 def run_campaign(runner: Runner) -> Counts:

@@ -1,0 +1,60 @@
+"""XFS file systems on imitated disks, which keep their data in RAM and have the delays of real ones."""
+
+import os
+import subprocess
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from lib.shell import run, wait_for
+
+_DISK_BYTES = 4 << 30
+
+
+class Model(NamedTuple):
+    seek_us: int
+    flush_us: int
+    mb_per_s: int
+
+
+# The SSD has no power-loss protection, so its flushes take time.
+MODELS = {"hdd": Model(8000, 8000, 200), "ssd": Model(100, 1000, 500)}
+
+
+class SlowDisk:
+    """A loop device on a file that slow_disk.c serves. `path` is its mount point. It ends with the sandbox."""
+
+    def __init__(self, box: Any, server: Path, model: Model) -> None:
+        self.path: Path = box.new_store(kind="dir")
+        memory = box.new_store(kind="dir")
+        run(["mount", "-t", "tmpfs", "tmpfs", memory])
+        image, self._file = memory / "image", memory / "disk"
+        with open(image, "wb") as file:
+            file.truncate(_DISK_BYTES)
+        run(["mkfs.xfs", "-q", image])
+        self._file.touch()
+        self._server = subprocess.Popen([server, image, self._file, *map(str, model)], stdout=subprocess.PIPE)
+        assert self._server.stdout and self._server.stdout.readline(), "the imitated disk did not start"
+
+    def mount(self) -> None:
+        run(["mount", "-t", "xfs", "-o", "loop,noatime", self._file, self.path])
+
+    def remount(self) -> None:
+        """Empties the kernel's caches of this file system."""
+        wait_for(f"the unmounting of {self.path}", lambda: run(["umount", self.path], check=False).returncode == 0)
+        self.mount()
+
+    def requests(self) -> tuple[int, int]:
+        """The kernel's counts of completed reads and flushes."""
+        device = self.path.stat().st_dev
+        columns = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()
+        return int(columns[0]), int(columns[15])
+
+
+def make(box: Any, model: Model, count: int) -> list[SlowDisk]:
+    """Call this once for a sandbox, because a disk's server keeps all earlier mounts in use."""
+    flags = run(["pkg-config", "--cflags", "--libs", "fuse3"]).stdout.split()
+    server = box.compile(Path(__file__).resolve().with_name("slow_disk.c"), "-std=gnu2x", *flags)
+    disks = [SlowDisk(box, server, model) for _ in range(count)]
+    for disk in disks:
+        disk.mount()
+    return disks
