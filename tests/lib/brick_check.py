@@ -154,7 +154,7 @@ class BrickCheck:
             elif entry.name not in _KNOWN and not entry.name.endswith(".db"):
                 self._bad(entry.path, "unknown in .glusterfs")
         for entry in os.scandir(self.private / "unlink"):
-            if entry.name not in ("journal-closed", "recent-complete", "quota-count"):
+            if entry.name not in ("journal-closed", "recent-complete", "recent-complete-2", "quota-count"):
                 self._bad(entry.path, "an unlinked file is still held")
         for entry in os.scandir(self.private / "landfill"):
             self._bad(entry.path, "left in the landfill")

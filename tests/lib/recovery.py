@@ -8,7 +8,7 @@ import time
 from lib.disks import DiskVolume
 from lib.shell import wait_for
 
-MARKER = ".glusterfs/unlink/recent-complete"
+MARKER = ".glusterfs/unlink/recent-complete-2"
 
 
 def wait_for_indices(volume):

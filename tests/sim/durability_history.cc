@@ -5,6 +5,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
+#include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/syncing_worker.h"
 
@@ -47,6 +48,8 @@ Result<Void> list_tree(Session& session, const std::string& path, int depth) {
 void test_durability(Cluster& cluster) {
   constexpr std::size_t applications = 3;
   constexpr int rounds = 2;
+  if (cluster.shape().has_redundancy() && cluster.streams().phases.one_in(6))
+    lose_entries_of_overwritten_files(cluster);
   std::vector<SyncingWorker> workers;
   workers.reserve(applications);
   for (std::size_t i = 0; i < applications; ++i)

@@ -1,4 +1,4 @@
-// Changes old files without a sync, and cuts the power of one brick of each group.
+// Changes old files without a sync, and cuts the power of bricks.
 #include "tests/sim/old_files.h"
 
 #include <fmt/ranges.h>
@@ -57,7 +57,67 @@ Result<Void> change_old_files(Cluster& cluster) {
   return Void{};
 }
 
+/// Returns the paths of new files whose handles share a directory.
+Result<std::vector<std::string>> create_neighbors(Cluster& cluster, Session& session) {
+  const std::size_t count = 6 * cluster.volume().groups().size();
+  RandomStream& random = cluster.streams().phases;
+  TRY(const Session::Place top, session.find(old_directory));
+  TRY_VOID(session.make(top.loc, new_gfid(random), Mkdir{.mode = 0755}));
+  // Otherwise another application's sync of the root would report that this name was at risk.
+  TRY(const Opendir::Reply root, session.send(Opendir{.loc = Loc::of(top.loc.parent)}));
+  TRY_VOID(session.send(Fsyncdir{.fd = root.fd}));
+  std::vector<std::string> paths;
+  while (paths.size() < count) {
+    paths.push_back(fmt::format("{}/{}", old_directory, paths.size()));
+    Gfid gfid = new_gfid(random);
+    gfid.bytes[0] = gfid.bytes[1] = 1;
+    TRY(const Session::Place place, session.find(paths.back()));
+    TRY_VOID(session.make(place.loc, gfid, Mknod{.mode = S_IFREG | 0644}));
+    TRY_VOID(write_old_file(session, paths.back().c_str(), 0, 1));
+  }
+  return paths;
+}
+
+/// The files stay open, because replicate syncs a file when it is closed.
+Result<Void> overwrite_neighbors_and_cut_power(Cluster& cluster) {
+  const Using process(cluster.client(0));
+  Session session(cluster, *process, old_files_owner);
+  TRY(const std::vector<std::string> paths, create_neighbors(cluster, session));
+  this_fiber::sleep_for(aging_time);
+  std::vector<std::size_t> bricks;
+  for (const std::size_t group : cluster.volume().groups())
+    for (std::size_t member = 0; member < cluster.shape().replica; ++member)
+      bricks.push_back(group * cluster.shape().replica + member);
+  for (const std::size_t brick : bricks) cluster.file_system(brick).expect_power_loss(0);
+  std::vector<FdPtr> open_files;
+  for (const std::string& path : paths) {
+    TRY(const Session::Place place, session.find(path));
+    TRY(const Open::Reply opened, session.open(place, O_RDWR));
+    open_files.push_back(opened.fd);
+    TRY_VOID(session.write(opened.fd, 0, 2));
+    TRY_VOID(session.send(Fstat{.fd = opened.fd}));  // waits for write-behind
+  }
+  reached("all bricks lose power after overwrites of old files");
+  cluster.trace().add(Trace::fault, "* all bricks lose power");
+  ++cluster.fault_phases;
+  cluster.may_be_behind = true;
+  cluster.lock_model.expect_losses();
+  Nursery together;
+  for (const std::size_t brick : bricks)
+    together.spawn([&cluster, brick] { cluster.cut_power(brick); });
+  together.join();
+  for (const std::size_t brick : bricks) cluster.start_brick(brick);
+  return Void{};
+}
+
 }  // namespace
+
+void lose_entries_of_overwritten_files(Cluster& cluster) {
+  if (const Result<Void> done = overwrite_neighbors_and_cut_power(cluster); !done)
+    return cluster.trace().wrong("the old files cannot be written: {}", describe(done.error()));
+  if (!settle(cluster)) return cluster.trace().wrong("recovery does not finish");
+  check_copies(cluster);
+}
 
 std::set<std::string> lose_changes_of_old_files(Cluster& cluster) {
   std::set<std::string> paths(old_paths.begin(), old_paths.end());

@@ -14,4 +14,9 @@ namespace ashlar::sim {
 /// the paths that it has created. No other fault may be active. Suspends.
 std::set<std::string> lose_changes_of_old_files(Cluster& cluster);
 
+/// Overwrites old files whose handles share a directory, and cuts the power of all bricks before
+/// anything syncs them. The data can survive without the files' entries in the index of recent
+/// changes, and the copies must still be equal after heal. No other fault may be active. Suspends.
+void lose_entries_of_overwritten_files(Cluster& cluster);
+
 }  // namespace ashlar::sim

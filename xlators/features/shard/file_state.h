@@ -138,6 +138,7 @@ struct FileState {
   /// An earlier loss that a write or truncation has found. The next fsync on any fd reports it.
   std::optional<Error> unreported_loss;
   Mutex syncing;
+  Mutex syncing_attributes;  ///< Synchronous writes take it while they hold the other locks.
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
   std::optional<FileTime> written_at;
   bool is_time_stored = false;

@@ -109,12 +109,18 @@ Result<Void> Shard::sync_size(const Call& call, const File& file) {
   return Void{};
 }
 
-/// Ends a synchronous write: makes the size durable, and the times as an fdatasync would.
+/// Ends a synchronous write: makes the size durable, and the times as an fdatasync would. Writes
+/// that end meanwhile wait and share the result, because syncs of one block run one after another.
 /// Suspends; cost 0 to 2 round trips
 Result<Void> Shard::sync_attributes(const Call& call, const File& file) {
-  if (must_store_times(*file.state, true)) {
+  FileState& state = *file.state;
+  const bool needs_times = must_store_times(state, true);
+  const std::uint64_t changes = state.size_changes;
+  const std::lock_guard turn(state.syncing_attributes);
+  if (!needs_times && state.synced_size_changes >= changes) return Void{};
+  if (must_store_times(state, true)) {
     TRY_VOID(store_times(file.inode, file.state));
-    ++file.state->size_changes;
+    ++state.size_changes;
   }
   return sync_size(call, file);
 }

@@ -8,6 +8,7 @@
 #include "protocol/fops/effects.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
+#include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 #include "xlators/storage/posix/snapshots/capture.h"
@@ -44,6 +45,18 @@ bool is_synchronous(const F& op) {
 bool changes_fragment_state(const Dict& xdata) {
   return has_sync_request(xdata) || xdata.contains(disperse_keys::rebuilt) ||
          xdata.contains(disperse_keys::writes_committed);
+}
+
+/// Whether the fop may change something that the sync of a directory makes durable. That does not
+/// include the times and the size that a plain write gives to its file.
+template <class F>
+bool changes_metadata(const F& op) {
+  if constexpr (std::same_as<F, Write>)
+    return VersionedWrite::of(op.xdata) || op.xdata.contains(names::protect_writes);
+  else if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    return is_change(op) || changes_fragment_state(op.xdata);
+  else
+    return is_change(op) || AnyOf<F, Icreate, Ipc>;
 }
 
 /// Returns the first byte that the fop may replace in the file's present blocks. A truncation and a
@@ -109,7 +122,10 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
         brick_->salvage().make_room(wanted, *settings);
       });
   }
+  const bool needs_commit = changes_metadata(op);
+  if (needs_commit) commits_.begin_change();
   Result<typename F::Reply> reply = serve_and_sync(call, op);
+  if (needs_commit) commits_.end_change();
   if constexpr (WritesToDisk<F>) {
     bytes_in_flight_ -= new_bytes;
     change_permits_.release();

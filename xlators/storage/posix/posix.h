@@ -23,6 +23,7 @@
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
 #include "xlators/storage/posix/data/data_file.h"
+#include "xlators/storage/posix/data/journal_commits.h"
 #include "xlators/storage/posix/data/stream_meter.h"
 #include "xlators/storage/posix/data/writeback_errors.h"
 #include "xlators/storage/posix/entry/busy_names.h"
@@ -524,6 +525,7 @@ class Posix final : public EveryFopXlator<Posix> {
   SortedDirectories sorted_directories_{lane(), nursery_};
   std::shared_ptr<Capture> capture_;  ///< The latest one.
   WritebackErrors writeback_errors_;
+  JournalCommits commits_;
   Mutex saving_losses_;
   FdCache fds_{*this};
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.

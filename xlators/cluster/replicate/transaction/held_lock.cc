@@ -359,7 +359,7 @@ Answers<Rmdir> HeldLock::send_rmdir(ChildSet targets, Call& call, Rmdir op) {
 void HeldLock::end() {
   invariant(users == 0, "a lock is released only after its last change");
   Shield shield;
-  if (is_unsynced_ && group_.options().ensure_durability && !dirty_on_.empty()) sync();
+  if (needs_sync() && !dirty_on_.empty()) sync();
   if (!dirty_on_.empty() && !is_in_doubt_) post_op();
   std::lock_guard turn(xattrop_mutex_);  // another lock's post-op may be releasing this one
   unlock(group_, lock_, locked_ - released_);

@@ -111,6 +111,8 @@ class HeldLock : public SharedLock {
   /// Records that written data is not on disk yet; `fd` is needed to sync it.
   void set_unsynced(const FdPtr& fd);
   void set_synced() { is_unsynced_ = false; }
+  /// Whether end() would sync the file.
+  bool needs_sync() const { return is_unsynced_ && group_.options().ensure_durability; }
 
  private:
   void prepare_request();

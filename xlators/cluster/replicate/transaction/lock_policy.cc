@@ -127,8 +127,14 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
 }
 
 bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
-  if (!is_opened_to_write(op.flags) || !group_.options().eager_lock || delay() == Nanos(0) ||
-      caller.is_internal() || caller_flags::has(caller, caller_flags::housekeeping))
+  auto* const known = op.loc.inode->slots().get<InodeState>(group_.index());
+  const LockState* const earlier = known ? known->find_lock_state(ChangeType::data) : nullptr;
+  // A file that this client has written before is probably updated again, as a session file is.
+  const bool is_updated =
+      (op.flags & (O_ACCMODE | O_APPEND)) == O_RDWR && earlier && earlier->flushed_at != Nanos(0);
+  if (!(is_updated || is_opened_to_write(op.flags)) || !group_.options().eager_lock ||
+      delay() == Nanos(0) || caller.is_internal() ||
+      caller_flags::has(caller, caller_flags::housekeeping))
     return false;
   LockState& lock_state =
       op.loc.inode->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
@@ -136,7 +142,7 @@ bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
   lock_state.is_reopened = !is_contended && is_recent(lock_state.flushed_at);
   // An open must not make a thin arbiter vote.
   const bool needs_vote = group_.quorum().is_arbitrated() && group_.up() != group_.all();
-  return writes_opened_files_ && !is_contended && !needs_vote;
+  return (is_updated || writes_opened_files_) && !is_contended && !needs_vote;
 }
 
 void EagerLocks::lock_for_open(const InodePtr& file, const Call& caller) {
@@ -300,7 +306,14 @@ std::optional<EagerLocks::LockRef> EagerLocks::share_attributes(const InodePtr& 
 }
 
 void EagerLocks::on_released(HeldLock& held) {
-  if (held.is_for_open() && !held.has_changes()) writes_opened_files_ = false;
+  if (held.is_for_open() && !held.has_changes()) {
+    writes_opened_files_ = false;
+    held.inode()
+        ->slots()
+        .get_or_make<InodeState>(group_.index())
+        .lock_state(ChangeType::data)
+        .flushed_at = Nanos(0);
+  }
   if (held.is_from_creation && held.type() == ChangeType::metadata)
     sets_new_attributes_ = held.has_changes();
 }
@@ -360,6 +373,21 @@ void EagerLocks::close(Inode& inode, ChangeType type) {
   if (lock_state && lock_state->held && lock_state->held->is_ready) lock_state->held->close();
 }
 
+/// Returns when to sync a file that has just been closed. The first file of a series is synced at
+/// once. The others wait for each other, because concurrent syncs share the flushes of a disk.
+Nanos EagerLocks::next_shared_sync() {
+  constexpr Nanos pause_max = std::chrono::milliseconds(250);
+  constexpr Nanos gathering_time = std::chrono::milliseconds(900);
+  constexpr std::size_t files_max = 40;  // more syncs would keep a brick's other changes waiting
+  const Nanos now = group_.lane().now();
+  if (now >= shared_sync_at_ || shared_sync_files_ == files_max) {
+    shared_sync_at_ = now < shared_sync_at_ + pause_max ? now + gathering_time : now;
+    shared_sync_files_ = 0;
+  }
+  ++shared_sync_files_;
+  return shared_sync_at_;
+}
+
 void EagerLocks::file_flushed(Inode& file) {
   const HeldLockPtr data = find_open(file, ChangeType::data);
   if (!data) return close(file, ChangeType::data);
@@ -375,7 +403,15 @@ void EagerLocks::file_flushed(Inode& file) {
   if (const HeldLockPtr attributes = find_open(file, ChangeType::metadata);
       attributes && attributes->is_from_creation)
     data->end_together_with(attributes);
-  data->file_flushed(group_.lane().now());
+  const Nanos now = group_.lane().now();
+  const bool may_wait = data->needs_sync() && now >= lock_state.eager_after;
+  if (const Nanos due = may_wait ? next_shared_sync() : Nanos(0); due > group_.lane().now()) {
+    reached("replicate: closed files are synced together");
+    data->closes_at = std::min(data->closes_at, due);
+    data->changed.notify_all();
+    return;
+  }
+  data->file_flushed(now);
 }
 
 bool EagerLocks::is_locked(Inode& inode, ChangeType type) const {

@@ -211,6 +211,8 @@ class Brick {
   bool has_ordered_journal() const;
   /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
   Errno commit_metadata() const;
+  /// Whether the full fsync of a file whose xattrs have just changed does the same.
+  bool commits_with_any_file() const;
   /// Makes new and renamed directories durable, where the fsync of a file below them does not.
   Errno commit_directories() const;
   /// See protocol/recovery_keys.h.

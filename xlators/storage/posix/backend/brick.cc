@@ -228,9 +228,9 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
     const Errno code = last_errno();
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));
   }
-  std::vector<std::string> spared = {std::string(Epochs::file_name),
-                                     std::string(RecentIndex::marker_name),
-                                     std::string(quota::saved_count_name)};
+  std::vector<std::string> spared = {
+      std::string(Epochs::file_name), std::string(RecentIndex::marker_name),
+      std::string(RecentIndex::old_marker_name), std::string(quota::saved_count_name)};
   if (config_.may_hold_files) {
     TRY(const auto entries, list_directory(".", unlink_.get()));
     // A file with a further link has not lost its name.

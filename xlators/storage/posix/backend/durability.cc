@@ -77,6 +77,9 @@ Errno Brick::commit_directories() const {
   return committed;
 }
 
+/// With its feature fast_commit, ext4 can sync a file without a commit of the whole journal.
+bool Brick::commits_with_any_file() const { return file_system_ == XFS_SUPER_MAGIC; }
+
 void Brick::begin_cache_epoch(const Log& log) {
   const Node directory = Node::of_fd(private_dir());
   const std::string mount = config_.boot_id + ":" + mount_identity(path());

@@ -1,5 +1,6 @@
 // fsync and fsyncdir, and the requests about failed write-backs
 // (docs/internals/write-back-errors.md).
+#include "protocol/cluster/whole_commit.h"
 #include "protocol/local/file_revocation.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -8,8 +9,8 @@
 namespace ashlar::posix {
 namespace {
 
-Errno flush_times_of(const Target& target) {
-  const Errno flushed = target.object().times.flush(target.node());
+Errno flush_times_of(const Target& target, bool* has_written = nullptr) {
+  const Errno flushed = target.object().times.flush(target.node(), has_written);
   return flushed == Errno::noent ? Errno::ok : flushed;
 }
 
@@ -67,7 +68,8 @@ void Posix::mark_damaged_fragment(const WritebackErrors::Sync& sync) {
                sync.gfid().text(), describe(marked.error()));
 }
 
-/// Runs in the thread pool. Times that are not written yet go to the disk with the data.
+/// Runs in the thread pool. Only a full sync writes the times that are due, because they would make
+/// XFS commit its journal for an fdatasync.
 /// cost  3 syscalls, 1 more when times are due; on btrfs a transaction commit if directories are
 ///       new
 ///
@@ -86,16 +88,20 @@ Result<Fsync::Reply> Posix::sync_file(const Call& call, const FdPtr& fd, bool is
   if (must_sync_times(reply.prestat.ctime, synced_ctime, lane().wall_time())) is_data_only = false;
   // A failure of the other steps fails this request, but it does not mean that data was lost.
   Errno synced = Errno::ok, other_steps = Errno::ok;
+  const std::int64_t earlier_changes = commits_.changes(*brick_);
+  bool syncs_new_xattr = false;
   {
     WritebackErrors::Sync sync(writeback_errors_, target.gfid(), fd->is_anonymous());
     run_sync(sync, call.priority, [&] {
-      other_steps = flush_times_of(target);
-      synced = sync_data_and_xattrs(*brick_, sync, target, is_data_only);
+      const bool is_full = !is_data_only || target.object().xattr_changes.unsynced();
+      if (is_full) other_steps = flush_times_of(target, &syncs_new_xattr);
+      synced = sync_data_and_xattrs(*brick_, sync, target, !is_full);
       if (other_steps == Errno::ok) other_steps = brick_->commit_directories();
     });
   }
   if (synced != Errno::ok) return raise(synced);
   if (other_steps != Errno::ok) return raise(other_steps);
+  if (syncs_new_xattr && brick_->commits_with_any_file()) commits_.record_commit(earlier_changes);
   if (!is_data_only) synced_ctime = reply.prestat.ctime;
   TRY(reply.poststat, offload_brief([&] { return target.iatt_now(); }));
   return reply;
@@ -236,22 +242,25 @@ void Posix::sync_and_close(const Gfid& gfid, SharedFd fd) {
 /// An fsync of the directory itself covers its names, but not the gfids, owners and handles of the
 /// objects that they lead to. So this commits all metadata of the file system, which is also the
 /// way to make a symbolic link, a device or a pipe durable.
-/// cost  4 syscalls, 1 more when times are due
+/// cost  2 syscalls; 2 more after a change of metadata, and 1 more when times are due
 Result<Fsyncdir::Reply> Posix::serve(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   Target target(*this, op.fd);
-  return offload(
-      [&]() -> Result<Fsyncdir::Reply> {
-        TRY_VOID(target.resolve());
-        if (!target.is_dir()) return fail(Errno::notdir, name());
-        const Errno flushed = flush_times_of(target);
-        Errno outcome = brick_->commit_metadata();
-        if (outcome == Errno::ok) outcome = target.node().sync(op.datasync);
-        if (outcome == Errno::ok) outcome = flushed;
-        if (outcome != Errno::ok) return fail(outcome, name());
-        return Fsyncdir::Reply{};
-      },
-      call.priority);
+  const auto store_times = [&]() -> Result<Errno> {
+    TRY_VOID(target.resolve());
+    if (!target.is_dir()) return fail(Errno::notdir, name());
+    return flush_times_of(target);
+  };
+  TRY(const Errno flushed, offload_brief(store_times));
+  // These callers also rely on the commit for the files that other translators keep on the brick.
+  if (!call.client || call.is_internal() || op.xdata.contains(whole_commit::key))
+    commits_.record_change();
+  Errno outcome = commits_.commit(*brick_, call.priority);
+  if (outcome == Errno::ok)
+    outcome = offload([&] { return target.node().sync(op.datasync); }, call.priority);
+  if (outcome == Errno::ok) outcome = flushed;
+  if (outcome != Errno::ok) return raise(outcome);
+  return Fsyncdir::Reply{};
 }
 
 }  // namespace ashlar::posix

@@ -222,7 +222,7 @@ void MdataCache::forget() {
   value_.reset();
 }
 
-Errno MdataCache::flush(const Node& node) {
+Errno MdataCache::flush(const Node& node, bool* has_written) {
   if (!is_dirty()) return Errno::ok;
   std::lock_guard writing(writing_);
   const std::optional<Mdata> written = unwritten();
@@ -230,6 +230,7 @@ Errno MdataCache::flush(const Node& node) {
   const Errno outcome = node.set_xattr(names::mdata, written->encode(), 0);
   std::lock_guard lock(mutex_);
   if (outcome == Errno::ok) {
+    if (has_written != nullptr) *has_written = true;
     is_announced_ = false;
     stored_s_ = written->mtime.sec;
   }

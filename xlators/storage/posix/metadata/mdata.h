@@ -35,7 +35,7 @@ struct Mdata {
 /// disk, so the lane may call them.
 ///
 /// Most changes write the xattr at once. The times of reads and writes follow at the object's next
-/// fsync or xattrop, or within flush_interval_s, because writing them with each write(2) would cost
+/// full fsync or xattrop, or within flush_interval_s, because writing them with each write(2) costs
 /// as much as the write does. A killed brick can lose those, so announce_write() stores a time
 /// before the first write of a series.
 class MdataCache {
@@ -71,7 +71,8 @@ class MdataCache {
   /// Invalidates the cache, after the xattr was written or removed by other means.
   void forget();
   /// Writes the times if they are not on disk yet. Returns noent if the object is gone.
-  Errno flush(const Node& node);
+  /// has_written  is set if this very call has changed the xattr
+  Errno flush(const Node& node, bool* has_written = nullptr);
 
   bool is_dirty();
   bool is_known();

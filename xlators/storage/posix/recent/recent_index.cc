@@ -14,6 +14,7 @@
 #include "core/invariant.h"
 #include "core/lane.h"
 #include "core/reached.h"
+#include "xlators/storage/posix/recent/regions.h"
 
 namespace ashlar::posix {
 namespace {
@@ -27,6 +28,8 @@ constexpr const char* recent_dropped = "indices/recent/dropped";
 constexpr std::int64_t recent_retention_s = 600;
 /// These bound the space while a brick of the set is down: about 250 MB, and two weeks of activity.
 constexpr std::size_t recent_entries_max = 4'000'000, recent_intervals_max = 20'000;
+/// These bound the unchanged files that a recovery compares: for one region, and for one period.
+constexpr std::size_t region_objects_max = 1024, period_region_objects_max = 8192;
 
 std::string interval_path(std::int64_t start_s) {
   return fmt::format("{}/{}", recent_directory, start_s);
@@ -59,11 +62,15 @@ Errno link_recent_entry(int at, const std::string& path) {
   }
 }
 
-Errno append_recent_entries(int at, std::int64_t start_s, std::vector<Gfid>& gfids) {
+Errno append_recent_entries(int at, std::int64_t start_s, std::vector<Gfid>& gfids,
+                            std::set<std::uint32_t>& marked_regions) {
   const OpenDir stream = open_dir_stream(interval_path(start_s).c_str(), at);
   if (!stream) return last_errno();
   for (errno = 0; const dirent* entry = ::readdir(stream.get()); errno = 0)
-    if (const std::optional<Gfid> gfid = Gfid::parse(entry->d_name)) gfids.push_back(*gfid);
+    if (const std::optional<Gfid> gfid = Gfid::parse(entry->d_name))
+      gfids.push_back(*gfid);
+    else if (const auto region = regions::parse_entry_name(entry->d_name))
+      marked_regions.insert(*region);
   return errno == 0 ? Errno::ok : last_errno();
 }
 
@@ -71,7 +78,11 @@ Errno append_recent_entries(int at, std::int64_t start_s, std::vector<Gfid>& gfi
 
 Result<Void> RecentIndex::load() {
   const auto read_names = [&]() -> Result<std::vector<std::string>> {
-    if (::faccessat(brick_.unlink_dir(), marker_name, F_OK, 0) != 0) return fail(last_errno());
+    const int at = brick_.unlink_dir();
+    if (::faccessat(at, old_marker_name, F_OK, 0) == 0 &&
+        ::renameat(at, old_marker_name, at, marker_name) != 0)
+      return fail(last_errno());
+    if (::faccessat(at, marker_name, F_OK, 0) != 0) return fail(last_errno());
     return list_directory(recent_directory, brick_.private_dir());
   };
   can_be_kept_ = offload([&] { return brick_.has_ordered_journal(); });
@@ -82,7 +93,8 @@ Result<Void> RecentIndex::load() {
   for (const std::string& name : *names) {
     std::int64_t start_s = 0;
     std::from_chars(name.data(), name.data() + name.size(), start_s);
-    if (name == std::to_string(start_s)) intervals_.push_back({.start_s = start_s, .entries = 1});
+    if (name == std::to_string(start_s))
+      intervals_.push_back({.start_s = start_s, .entries = 1, .is_inherited = true});
   }
   std::ranges::sort(intervals_, {}, &Interval::start_s);
   entries_ = intervals_.size();
@@ -163,18 +175,54 @@ Errno RecentIndex::guard_write(const Gfid& gfid, State& state, std::uint64_t off
     state.old_bytes = found == Errno::ok ? static_cast<std::uint64_t>(st.st_size) : 0;
   }
   if (offset >= *state.old_bytes) return Errno::ok;
-  reached("brick: the index of recent changes is committed before an overwrite");
-  const Errno committed = offload([&] { return brick_.commit_metadata(); });
-  if (committed == Errno::ok) state.durable_period = period;
+  if (period != period_) return Errno::ok;  // the caller begins again
+  const Errno guarded =
+      *state.old_bytes <= regions::file_bytes_max ? guard_small_file(regions::of(gfid)) : commit();
+  if (guarded == Errno::ok) state.durable_period = period;
+  return guarded;
+}
+
+/// The second commit for a region in a period includes an entry for the whole region, which then
+/// stands in for the entries of its files until they are durable. A file that outgrows the region
+/// does so after its own entry in the journal.
+Errno RecentIndex::guard_small_file(std::uint32_t region) {
+  const std::uint64_t period = period_;
+  if (regions_.period != period) regions_ = {.period = period, .commits = {}, .durable = {}};
+  if (regions_.durable.contains(region)) {
+    reached("brick: the entry of a region saves the commit before an overwrite");
+    return Errno::ok;
+  }
+  const bool has_entry = ++regions_.commits[region] == 2 && add_region_entry(region);
+  const Errno committed = commit();
+  if (has_entry && committed == Errno::ok && period == period_) regions_.durable.insert(region);
   return committed;
+}
+
+/// Returns false at a limit or after an error, and each file then has its own commit.
+bool RecentIndex::add_region_entry(std::uint32_t region) {
+  invariant(is_kept() && regions_.period == period_, "a region is entered in the present period");
+  if (regions_.objects >= period_region_objects_max) return false;
+  const std::string path =
+      interval_path(intervals_.back().start_s) + '/' + regions::entry_name(region);
+  const Result<std::vector<Gfid>> objects =
+      offload([&] { return regions::objects_in(brick_, region); });
+  if (!objects || objects->size() > region_objects_max) return false;
+  regions_.objects += objects->size();
+  return offload_brief([&] { return link_recent_entry(brick_.private_dir(), path); }) == Errno::ok;
+}
+
+Errno RecentIndex::commit() {
+  reached("brick: the index of recent changes is committed before an overwrite");
+  return offload([&] { return brick_.commit_metadata(); });
 }
 
 /// The index may have been started anew meanwhile, and is then still kept afterwards. Suspends.
 Result<Void> RecentIndex::give_up(const std::string& reason) {
   const std::uint64_t period = period_;
   const Errno code = offload([&] {
-    const bool is_gone = ::unlinkat(brick_.unlink_dir(), marker_name, 0) == 0 || errno == ENOENT;
-    return is_gone ? Errno::ok : last_errno();
+    for (const char* marker : {marker_name, old_marker_name})
+      if (::unlinkat(brick_.unlink_dir(), marker, 0) != 0 && errno != ENOENT) return last_errno();
+    return Errno::ok;
   });
   if (code != Errno::ok)
     return brick_.fail(code, fmt::format("cannot remove {}/.glusterfs/unlink/{}; check the disk",
@@ -257,12 +305,21 @@ Result<std::vector<Gfid>> RecentIndex::read(std::int64_t since_s) {
   const std::lock_guard turn(reshaping_);
   if (!is_kept() || intervals_.front().start_s > since_s) return fail(Errno::nodata);
   std::vector<Gfid> gfids;
+  std::set<std::uint32_t> doubtful_regions;
   for (std::size_t i = 0; i < intervals_.size(); ++i) {
     if (i + 1 < intervals_.size() && intervals_[i + 1].start_s < since_s) continue;
     const std::int64_t start_s = intervals_[i].start_s;
-    const Errno code = offload(
-        [&] { return append_recent_entries(brick_.private_dir(), start_s, gfids); }, Priority::low);
+    const bool is_inherited = intervals_[i].is_inherited;
+    std::set<std::uint32_t> marked;
+    const Errno code =
+        offload([&] { return append_recent_entries(brick_.private_dir(), start_s, gfids, marked); },
+                Priority::low);
     if (code != Errno::ok) return brick_.fail(code, "cannot list " + interval_path(start_s));
+    if (is_inherited) doubtful_regions.merge(marked);
+  }
+  for (const std::uint32_t region : doubtful_regions) {
+    reached("brick: recovery compares the files of a region");
+    TRY_VOID(offload([&] { return regions::append_files(brick_, region, gfids); }, Priority::low));
   }
   if (!is_kept()) return fail(Errno::nodata);
   offload([&] {

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +23,9 @@ namespace ashlar::posix {
 class RecentIndex {
  public:
   /// In .glusterfs/unlink, which GlusterFS and earlier releases empty when they start.
-  static constexpr const char* marker_name = "recent-complete";
+  static constexpr const char* marker_name = "recent-complete-2";
+  /// The marker of release 0.3.0, which must not continue an index that has regions.
+  static constexpr const char* old_marker_name = "recent-complete";
 
   /// What the index knows about one object.
   struct State {
@@ -43,7 +47,7 @@ class RecentIndex {
   /// replace data in place. If the entry cannot be made, the index is given up. May suspend.
   /// errors  the index cannot be given up either, so the change must not be made
   /// cost  1 syscall for an object's first change in a period; a commit of the journal if a file is
-  ///       overwritten that was not overwritten recently
+  ///       overwritten that was not overwritten recently, unless its region has an entry
   Result<Void> add(const Gfid& gfid, State& state, std::optional<std::uint64_t> write_offset = {});
   /// The object is no directory, and has just been created.
   void add_new_file(State& state) const {
@@ -64,11 +68,22 @@ class RecentIndex {
   struct Interval {
     std::int64_t start_s = 0;   ///< Also its name. It ends when the next one starts.
     std::uint64_t entries = 0;  ///< That this process has added.
+    bool is_inherited = false;  ///< From an earlier process, so a power loss may have cost entries.
+  };
+  /// The regions whose small files have been overwritten in one period.
+  struct Regions {
+    std::uint64_t period = 0;
+    std::map<std::uint32_t, std::size_t> commits;  ///< How many each region has caused.
+    std::set<std::uint32_t> durable;               ///< Those whose entry has been committed.
+    std::size_t objects = 0;                       ///< In the regions that have an entry.
   };
 
   bool covers(const State& state, std::optional<std::uint64_t> write_offset) const;
   Errno add_entry(const Gfid& gfid, State& state);
   Errno guard_write(const Gfid& gfid, State& state, std::uint64_t offset);
+  Errno guard_small_file(std::uint32_t region);
+  bool add_region_entry(std::uint32_t region);
+  Errno commit();
   Result<Void> give_up(const std::string& reason);
   Errno start_anew();
   Errno drop_old_intervals();
@@ -79,7 +94,8 @@ class RecentIndex {
   std::deque<Interval> intervals_;  ///< Oldest first. Empty while the index is not kept.
   std::uint64_t entries_ = 0;       ///< An upper bound of those that this process has added.
   std::uint64_t period_ = 2;        ///< A new State must not look like one of the last period.
-  Mutex reshaping_;                 ///< Held while intervals are created, removed or read.
+  Regions regions_;
+  Mutex reshaping_;  ///< Held while intervals are created, removed or read.
 };
 
 }  // namespace ashlar::posix

@@ -108,6 +108,40 @@ TEST_F(DurableWritesTest, AShardedImageTakesOneRoundTripAlsoWithABrickDown) {
   });
 }
 
+TEST_F(DurableWritesTest, ConcurrentSynchronousWritesToShardsShareTheSyncOfTheTimes) {
+  use_shards();
+  with_image("replica3", [&](App& app) {
+    constexpr std::uint64_t writers = 8;
+    const FdPtr fd = open(app, O_DSYNC);
+    commit(app, fd, block);
+    this_fiber::sleep_for(3s);
+    brick_tap(0).requests = {};
+    Nursery all;
+    for (std::uint64_t i = 0; i < writers; ++i)
+      all.spawn([&, i] { write_page(app, fd, block + i * page); });
+    all.join();
+    EXPECT_EQ(brick_tap(0).requests.of("fsync"), 1U);
+  });
+}
+
+TEST_F(DurableWritesTest, FilesThatAreOverwrittenInASeriesAreSyncedTogether) {
+  with_image("replica3", [&](App& app) {
+    const Names files = {"a", "b", "c", "d"};
+    for (const std::string& name : files) app.create(app.name(name), "old");
+    this_fiber::sleep_for(3s);
+    const auto overwrite_all = [&] {
+      for (const std::string& name : files) {
+        const FdPtr fd = app.send(Open{.loc = app.at(name), .flags = O_WRONLY}).fd;
+        write_page(app, fd, 0);
+        app.send(Flush{.fd = fd});
+      }
+      this_fiber::sleep_for(1s);
+    };
+    EXPECT_EQ(events_of(overwrite_all),
+              Names({"write", "sync", "write", "write", "write", "sync", "sync", "sync"}));
+  });
+}
+
 TEST_F(DurableWritesTest, ADispersedImageTakesTwoRoundTrips) {
   use_shards();
   with_image("4+2", [&](App& app) {
