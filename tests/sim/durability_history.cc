@@ -48,6 +48,8 @@ Result<Void> list_tree(Session& session, const std::string& path, int depth) {
 void test_durability(Cluster& cluster) {
   constexpr std::size_t applications = 3;
   constexpr int rounds = 2;
+  if (cluster.shape().has_redundancy() && cluster.streams().phases.one_in(6))
+    lose_entries_of_overwritten_files(cluster);
   std::vector<SyncingWorker> workers;
   workers.reserve(applications);
   for (std::size_t i = 0; i < applications; ++i)

@@ -36,7 +36,9 @@ Result<FileSystem> FileSystem::of(int fd) {
   if (::fstatfs(fd, &disk) != 0 || ::fstat(fd, &st) != 0) return fail(last_errno());
   switch (static_cast<std::uint32_t>(disk.f_type)) {
     case XFS_SUPER_MAGIC:
-      return FileSystem{.commit = Commit::fsync_of_a_change, .has_ordered_journal = true};
+      return FileSystem{.commit = Commit::fsync_of_a_change,
+                        .has_ordered_journal = true,
+                        .commits_with_any_file = true};
     case EXT4_SUPER_MAGIC:
       return FileSystem{.commit = Commit::fsync_of_a_change,
                         .has_ordered_journal = has_ext4_journal(st.st_dev),

@@ -15,6 +15,9 @@ struct FileSystem {
   Commit commit = Commit::syncfs;
   /// A change of metadata survives a power loss only together with all earlier ones.
   bool has_ordered_journal = false;
+  /// The fsync of a file whose xattrs have just changed commits all earlier changes of metadata.
+  /// With its feature fast_commit, ext4 syncs only that file.
+  bool commits_with_any_file = false;
   /// The fsync of a file makes the new directories above it durable without their xattrs.
   bool syncs_bare_directories = false;
   /// All xattrs of an object must fit into one block.
