@@ -12,8 +12,8 @@ import contenders
 import slow_disks
 from disk_report import DiskSample
 from disk_workloads import LIMIT_S, Step, make_steps
-from lib.disks import DiskVolume
 from lib.shell import run, wait_for
+from lib.volume import Volume
 
 VOLUMES = ("replica-3", "2x3", "disperse-4+2")
 
@@ -32,7 +32,7 @@ class _Contender:
         product = contenders.managed_products(box, options)[kind]
         self._server = box.node(product)
         self._client = contenders.client_node(box, product, options.round_trip_us) or self._server
-        self._volume = DiskVolume(self._server, "bench", *(disk.path / "brick" for disk in disks))
+        self._volume = Volume(self._server, "bench", *(disk.path / "brick" for disk in disks))
         bricks = map(self._volume.brick_name, range(len(disks)))
         self._server.gluster("volume", "create", "bench", *contenders.FORMS[options.volume][0], *bricks, "force")
         for key, value in settings:
@@ -76,15 +76,20 @@ class _Contender:
             self._volume.wait_for_bricks(self._mount, len(self._disks) - 1)
             time.sleep(_AFTERMATH_S)
 
+    def _needs_heal(self) -> bool:
+        """Reads the bricks' indices, because GlusterFS's `heal info` can take longer than the heal."""
+        entries = (entry for brick in self._volume.bricks for entry in (brick / ".glusterfs/indices/xattrop").iterdir())
+        return any(not entry.name.startswith("xattrop-") for entry in entries)
+
     def heal(self) -> None:
         assert not self._volume.is_brick_up(_KILLED_BRICK), "the killed brick has returned too early"
         self._server.gluster("volume", "start", "bench", "force")
-        for second in range(1, LIMIT_S):
-            if set(self._volume.entries_to_heal()) == {0}:
+        for _ in range(LIMIT_S):
+            if not self._needs_heal():
                 return
+            # GlusterFS may need a further pass, and refuses while it is not ready for one.
+            self._server.gluster("volume", "heal", "bench", check=False)
             time.sleep(1)
-            if second % 10 == 0:  # GlusterFS may need a further pass, and refuses while it is not ready for one
-                self._server.gluster("volume", "heal", "bench", check=False)
         raise AssertionError(f"the heal of {self.name} does not finish")
 
 
