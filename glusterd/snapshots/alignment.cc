@@ -16,6 +16,7 @@
 
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
+#include "protocol/names/name_hold.h"
 #include "protocol/snapshot.h"
 
 namespace ashlar::glusterd {
@@ -66,6 +67,26 @@ Outcome<Void> watch_changes(SnapshotNodes& nodes, const Snapshot& capture) {
   return Void{};
 }
 
+/// Lets the changes of names that have begun on any brick end, and no others begin.
+Outcome<Void> finish_name_changes(SnapshotNodes& nodes, const Snapshot& capture) {
+  const auto held = nodes.send(capture, capture::requests::hold_names);
+  if (!held) {
+    // A brick of an earlier release refuses both requests. Any other failure recurs at the pause.
+    (void)nodes.send(capture, capture::requests::release_names);
+    return Void{};
+  }
+  const std::vector<Brick> bricks = capturing_bricks(capture);
+  std::map<std::string, std::string> begun;
+  for (std::size_t i = 0; i < bricks.size(); ++i)
+    if (const std::string ids = text_in((*held)[i], "changes"); !ids.empty())
+      for (const Brick& member : set_containing(capture.origin, bricks[i]))
+        begun[brick_name(member)] += ids + ' ';
+  // In the first round, a brick can reply before an admitted change has arrived there.
+  for (int round = 0; round < 2 && !begun.empty(); ++round)
+    TRY_VOID(nodes.send(capture, capture::requests::finish_names, begun));
+  return Void{};
+}
+
 Outcome<Void> pause_and_catch_up(SnapshotNodes& nodes, const Snapshot& capture) {
   const std::vector<Brick> bricks = capturing_bricks(capture);
   TRY(std::vector<nlohmann::json> paused, nodes.send(capture, capture::requests::pause));
@@ -89,13 +110,16 @@ Outcome<Void> pause_and_catch_up(SnapshotNodes& nodes, const Snapshot& capture) 
 }  // namespace
 
 Outcome<Void> pause_aligned(SnapshotNodes& nodes, const Snapshot& capture) {
+  bool is_watched = false;
   // No client writes to the source of a clone.
   if (has_type(capture.origin, VolumeType::disperse) && !capture.is_clone()) {
     // A brick of an earlier release refuses the request. With all bricks, heal needs no alignment.
     Outcome<Void> watched = watch_changes(nodes, capture);
     if (!watched && !capture.missing_bricks.empty()) return watched;
-    if (watched) return pause_and_catch_up(nodes, capture);
+    is_watched = watched.has_value();
   }
+  if (!capture.is_clone()) TRY_VOID(finish_name_changes(nodes, capture));
+  if (is_watched) return pause_and_catch_up(nodes, capture);
   TRY_VOID(nodes.send(capture, capture::requests::pause));
   return Void{};
 }

@@ -5,6 +5,8 @@
 #include <string>
 
 #include "glusterfsd/admin/brick_files.h"
+#include "protocol/brick/held_files.h"
+#include "protocol/names/name_hold.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/snapshot.h"
 
@@ -34,9 +36,24 @@ Result<nlohmann::json> answer_snapshot_question(Graph& graph, const nlohmann::js
     op.xdata.set_text(key, question.value(std::string(key.text), ""));
   // The request must not queue in performance/io-threads behind the changes that it has paused.
   Xlator* first = &brick_xlator(graph);
-  for (const auto& xlator : graph.xlators())
+  Xlator* records = nullptr;
+  for (const auto& xlator : graph.xlators()) {
     if (xlator->type() == "features/locks") first = xlator.get();
-  return ipc_as_json(*first, std::move(op));
+    if (xlator->type() == held_files::holder_type) records = xlator.get();
+  }
+  const std::string request = question.at("request");
+  nlohmann::json answer = {{"state", capture::states::prepared}};
+  if (request != capture::requests::hold_names && request != capture::requests::finish_names &&
+      request != capture::requests::release_names) {
+    TRY(answer, ipc_as_json(*first, op));
+  }
+  if (records == nullptr) return answer;
+  TRY(const nlohmann::json of_names, ipc_as_json(*records, std::move(op)));
+  for (const auto& [key, value] : of_names.items()) {
+    const std::string earlier = answer.value(key, "");
+    answer[key] = (earlier.empty() ? "" : earlier + "; ") + value.get<std::string>();
+  }
+  return answer;
 }
 
 }  // namespace ashlar

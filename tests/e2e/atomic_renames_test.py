@@ -13,6 +13,7 @@ from lib.case import expect_errno, quick, timeout
 from lib.pool_faults import health
 from lib.rename_link import ADDRESS, OPTIONS, RenameLink
 from lib.shell import wait_for
+from lib.snapshots import copies, snapshot
 from lib.volume import Volume
 
 INTERRUPTIONS = 500
@@ -181,6 +182,28 @@ def test_a_queue_with_an_arbiter_loses_and_doubles_no_job(box):
 @timeout(1200)
 def test_a_dispersed_queue_loses_and_doubles_no_job(box):
     run_queue(box, "disperse 6 redundancy 2", 6)
+
+
+def test_a_snapshot_has_a_rename_on_all_bricks_or_on_none(box):
+    volume = Volume.create(box.node(), form=("replica", "3"), bricks=3, options=OPTIONS)
+    with ThreadPoolExecutor() as threads, contextlib.closing(Client(volume, ports_of(volume), 0)) as client:
+        def rename_until_failure():
+            for number in itertools.count():
+                os.rename(client.mount / f"job{number}", client.mount / f"job{number + 1}")
+
+        def warns(name):
+            ran = snapshot(volume.node, "create", name, volume.name)
+            return "not finished a change of names" in ran.stdout + ran.stderr
+
+        write_synced(client.mount / "job0", "job")
+        client.links[0].delay_s = 0.15  # so that most of the time only two bricks have the last rename
+        renames = threads.submit(rename_until_failure)
+        assert not any(warns(f"busy{number}") for number in range(3))
+        for copy in copies(volume.brick):
+            assert len({job.name for one in volume.bricks for job in one.glob(f".glusterfs/snaps/{copy}/job*")}) == 1
+        client.links[0].share_withheld = 1
+        wait_for("a rename to hang", lambda: client.links[0].withheld)
+        assert warns("stuck") and not renames.done()
 
 
 def fill(path):

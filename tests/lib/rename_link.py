@@ -1,10 +1,11 @@
-"""A TCP proxy between a client and one brick, which can withhold RENAME requests and break its connections."""
+"""A TCP proxy between a client and one brick, which can delay or withhold RENAME requests."""
 
 import contextlib
 import random
 import socket
 import struct
 import threading
+import time
 
 ADDRESS = "10.98.0.254"  # of the test itself, on the network of its nodes
 OPTIONS = [("client.near-links", "off"), ("network.checksums", "off")]  # the volume must use plain records on TCP
@@ -15,7 +16,7 @@ class RenameLink:
     """`brick_port` returns the present port of the brick. `withheld` has the requests that it has not received."""
 
     def __init__(self, address, brick_port, seed):
-        self.share_withheld = 0
+        self.share_withheld = self.delay_s = 0
         self.withheld = []
         self._address, self._brick_port = address, brick_port
         self._random = random.Random(seed)
@@ -63,6 +64,7 @@ class RenameLink:
                     if request[12:24] == _RENAME and self._random.random() < self.share_withheld:
                         self.withheld.append(request)
                     else:
+                        time.sleep(self.delay_s if request[12:24] == _RENAME else 0)
                         brick.sendall(header + request)
             finally:
                 self._shut_down(brick)

@@ -11,6 +11,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
 #include "xlators/features/name-records/record_table.h"
+#include "xlators/features/name-records/snapshot_hold.h"
 
 namespace ashlar::name_votes {
 namespace {
@@ -83,8 +84,10 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if constexpr (std::same_as<F, Ipc>)
+    if constexpr (std::same_as<F, Ipc>) {
       if (op.op == older_clients_ipc) return list_older_clients();
+      if (op.op == capture::control_ipc) return Ipc::Reply{.xdata = snapshot_.answer(op.xdata)};
+    }
     if (!call.client) return next(call, op);
     take_decisions(call, op.xdata);
     if constexpr (EntryWriteOrPut<F>)
@@ -125,6 +128,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   std::map<Client*, ClientPtr> older_clients_;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
+  SnapshotHold snapshot_{table_};
 };
 
 Ipc::Reply NameRecords::list_older_clients() const {
@@ -210,14 +214,16 @@ std::unexpected<Error> NameRecords::too_late() const {
 Result<RecordPtr> NameRecords::admit(const Call& call, Dict& xdata, const Effect& effect) {
   std::optional<Change> wanted = find<Change>(xdata, change_key);
   if (xdata.erase(change_key) && !wanted) return raise(Errno::inval, "the change is malformed");
-  const std::uint64_t rollbacks = table_.rollbacks();
   Result<Undo> undo = Undo{.effect = effect};
-  if (wanted || !table_.pending().empty()) undo = names_.prepare_undo(effect);
-  // Heal removes objects without a gfid, which a lookup rejects.
-  if (!undo && !wanted) undo = Undo{.effect = effect};
-  if (!undo) return std::unexpected(undo.error());
-  TRY_VOID(confirm(call, Access::to_names, rollbacks,
-                   [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); }));
+  do {
+    const std::uint64_t rollbacks = table_.rollbacks();
+    if (wanted || !table_.pending().empty()) undo = names_.prepare_undo(effect);
+    // Heal removes objects without a gfid, which a lookup rejects.
+    if (!undo && !wanted) undo = Undo{.effect = effect};
+    if (!undo) return std::unexpected(undo.error());
+    TRY_VOID(confirm(call, Access::to_names, rollbacks,
+                     [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); }));
+  } while (wanted && snapshot_.delays(wanted->id));
   if (!wanted || undo->effect.before == undo->effect.after) {
     TRY_VOID(table_.flush());  // a start must not take an earlier record for pending
     return RecordPtr();

@@ -1,0 +1,68 @@
+// Keeps undecided changes of names out of a snapshot, which has no records to decide them.
+#pragma once
+
+#include <fmt/ranges.h>
+
+#include <ranges>
+#include <string>
+
+#include "protocol/names/name_hold.h"
+#include "protocol/snapshot.h"
+#include "xlators/features/name-records/record_table.h"
+
+namespace ashlar::name_votes {
+
+class SnapshotHold {
+ public:
+  explicit SnapshotHold(RecordTable& table) : table_(table) {}
+
+  /// Waits while the change is held back, and returns whether it was.
+  bool delays(ChangeId change) {
+    const auto may_pass = [&] {
+      return Lane::current().now() >= held_until_ ||
+             admitted_.contains(fmt::format(" {} ", change));
+    };
+    if (may_pass()) return false;
+    const Shield shield;
+    table_.changed.wait_until(may_pass, held_until_);
+    return true;
+  }
+
+  /// Receives each request of a capture, and returns the fields to add to its reply. May suspend.
+  Dict answer(const Dict& question) {
+    namespace requests = capture::requests;
+    constexpr Nanos finish_time = std::chrono::milliseconds(750);
+    const std::string_view request = question.get_text(capture::fields::request).value_or("");
+    const Nanos now = Lane::current().now();
+    Dict reply;
+    if (request == requests::hold_names) {
+      held_until_ = now + capture::paused_max;
+      admitted_.clear();
+      reply.set_text(capture::fields::changes,
+                     fmt::format("{}", fmt::join(table_.pending() | std::views::keys, " ")));
+    } else if (request == requests::finish_names) {
+      admitted_ = fmt::format(" {} ", question.get_text(capture::fields::changes).value_or(""));
+      table_.changed.notify_all();
+      table_.changed.wait_until([this] { return table_.pending().empty(); }, now + finish_time);
+    } else if (request == requests::pause) {
+      has_undecided_ = !table_.pending().empty();
+    } else if (request == requests::status && has_undecided_) {
+      reply.set_text(capture::fields::warning,
+                     "a client had not finished a change of names, so a file may have both names "
+                     "of a rename in the snapshot; take another snapshot");
+    } else if (request == requests::resume || request == requests::abort ||
+               request == requests::release_names) {
+      held_until_ = now;
+      table_.changed.notify_all();
+    }
+    return reply;
+  }
+
+ private:
+  RecordTable& table_;
+  Nanos held_until_ = Nanos::min();
+  std::string admitted_;        ///< IDs, each between blanks.
+  bool has_undecided_ = false;  ///< At the pause of the last capture.
+};
+
+}  // namespace ashlar::name_votes
