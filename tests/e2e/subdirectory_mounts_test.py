@@ -1,5 +1,6 @@
 """A mount of a subdirectory uses new bricks, although no client of the whole volume creates its root there."""
 
+import itertools
 import os
 import signal
 import time
@@ -125,3 +126,27 @@ def test_a_paused_mount_keeps_the_changes_that_it_has_logged(box):
         os.kill(client, signal.SIGCONT)
     assert_uses_all_bricks(volume, mount)
     assert contents(mount_on(tenant, volume) / "logged") == FILES
+
+
+def test_a_busy_mount_yields_the_lock_on_its_root(box):
+    volume, tenant = volume_and_tenant(box, "disperse")
+    mount, whole = mount_on(tenant, volume), volume.node.mount(volume.node, volume.name)
+    names = (mount / f"busy{number}" for number in itertools.count())
+    next(names).mkdir()
+    with volume.node.start(["mkdir", whole / PATH / "other"]) as other:
+        wait_for("the other client", lambda: next(names).mkdir() or other.poll() is not None, poll_s=0)
+    assert other.returncode == 0
+
+
+def test_heal_keeps_its_own_directory_out_of_the_mount(box):
+    volume, tenant = volume_and_tenant(box, "replica", [("cluster.self-heal-daemon", "off"),
+                                                        ("cluster.entry-self-heal", "on")])
+    mount = mount_on(tenant, volume)
+    (mount / "old").mkdir()
+    (mount / "elsewhere").mkdir()
+    volume.kill_brick(index=2)
+    (mount / "old").rename(mount / "elsewhere/new")
+    volume.start("force")
+    volume.wait_for_bricks(mount, 3)
+    wait_for("heal", lambda: not (mount / "old").exists() and list(volume.bricks[2].rglob(".glusterfs-anonymous-*")))
+    assert not list((volume.bricks[2] / PATH).glob(".glusterfs-anonymous-*"))

@@ -282,8 +282,16 @@ void Server::send_callback(const Client* client, std::uint32_t procedure, const 
   if (!rpc_) return;
   rpc_->for_each([&](Connection& connection) {
     const auto* session = connection.state<Session>();
-    if (session && !session->is_lost && (!client || session->client.get() == client))
-      connection.post_message(msg::programs::callback, procedure, message);
+    if (!session || session->is_lost || (client && session->client.get() != client)) return;
+    // A subdirectory mount has locked its directory under the gfid of the root.
+    if constexpr (AnyOf<M, msg::InodelkContentionBody, msg::EntrylkContentionBody>)
+      if (session->subdir && message.gfid == session->subdir->gfid()) {
+        M for_root = message;
+        for_root.gfid = Gfid::root();
+        connection.post_message(msg::programs::callback, procedure, for_root);
+        return;
+      }
+    connection.post_message(msg::programs::callback, procedure, message);
   });
 }
 

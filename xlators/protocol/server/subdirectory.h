@@ -1,11 +1,13 @@
 // The requests of a subdirectory mount that concern the root of the volume. All mounts of a sharded
-// volume must share one directory of shards, and the locks on the sizes of files.
+// volume must share one directory of shards, and the locks on the sizes of files. All clients that
+// heal must share one directory of anonymous inodes.
 #pragma once
 
 #include <optional>
 
 #include "core/xlator.h"
 #include "protocol/cluster/shard_directory.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/protocol/server/session.h"
 
 namespace ashlar::server {
@@ -17,6 +19,9 @@ inline bool names_shard_directory(const Session& session, const Loc& loc) {
 /// Redirects such a request from the mounted subdirectory to `root`.
 template <class F>
 void map_to_volume_root(const Session& session, const InodePtr& root, F& op) {
+  if constexpr (AnyOf<F, Lookup, Mkdir>)
+    if (op.loc.parent == session.subdir && op.loc.name.starts_with(root_names::anonymous_prefix))
+      op.loc.parent = root;
   if constexpr (std::same_as<F, Entrylk>) {
     if (op.loc.inode == session.subdir && op.xdata.contains(shard::volume_root_key))
       op.loc.inode = root;
