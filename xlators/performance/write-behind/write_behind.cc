@@ -224,6 +224,8 @@ Result<Void> WriteBehind::wait_all_written() {
   std::vector<InodePtr> pending;
   for (const WriteQueue* queue : queues_)
     if (!queue->empty()) pending.emplace_back(&queue->inode());
+  // An order by addresses would keep the simulator from replaying a history.
+  std::ranges::sort(pending, {}, [](const InodePtr& inode) { return inode->gfid(); });
   for (const InodePtr& inode : pending) TRY_VOID(wait_written<Lk>(inode));
   return Void{};
 }
