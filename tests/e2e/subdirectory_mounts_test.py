@@ -138,15 +138,13 @@ def test_a_busy_mount_yields_the_lock_on_its_root(box):
     assert other.returncode == 0
 
 
-def test_heal_keeps_its_own_directory_out_of_the_mount(box):
-    volume, tenant = volume_and_tenant(box, "replica", [("cluster.self-heal-daemon", "off"),
-                                                        ("cluster.entry-self-heal", "on")])
+def test_anonymous_inodes_stay_out_of_the_mounted_directory(box):
+    volume, tenant = volume_and_tenant(box, "replica", [("cluster.self-heal-daemon", "off")])
     mount = mount_on(tenant, volume)
-    (mount / "old").mkdir()
-    (mount / "elsewhere").mkdir()
+    (mount / "links").mkdir()
     volume.kill_brick(index=2)
-    (mount / "old").rename(mount / "elsewhere/new")
+    os.link(mount / "file0", mount / "links/file0")
     volume.start("force")
     volume.wait_for_bricks(mount, 3)
-    wait_for("heal", lambda: not (mount / "old").exists() and list(volume.bricks[2].rglob(".glusterfs-anonymous-*")))
-    assert not list((volume.bricks[2] / PATH).glob(".glusterfs-anonymous-*"))
+    (mount / "file1").rename(mount / "file0")  # the stale brick must keep the replaced file
+    assert [path.parent for path in volume.bricks[2].rglob(".glusterfs-anonymous-*")] == [volume.bricks[2]]
