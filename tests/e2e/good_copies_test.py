@@ -87,7 +87,8 @@ def test_a_brick_that_has_not_run_since_a_power_loss_is_no_good_copy(box):
 def test_the_state_files_of_a_brick_are_not_deleted_files(box):
     node = box.node()
     volume = DiskVolume.on_disks(node, "replica3")
-    wait_for("the markers", lambda: all((one / ".glusterfs/unlink/recent-complete-2").exists() for one in volume.bricks))
+    wait_for("the markers",
+             lambda: all((one / ".glusterfs/unlink/recent-complete-2").exists() for one in volume.bricks))
     volume.kill_brick(index=2)
     node.gluster(*replace_words(volume))
 

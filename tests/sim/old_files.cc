@@ -85,16 +85,17 @@ Result<Void> check_overwritten_files(Cluster& cluster) {
 
 /// Returns the paths of new files whose handles share a directory.
 Result<std::vector<std::string>> create_neighbors(Cluster& cluster, Session& session) {
+  constexpr const char* directory = "neighbors";
   const std::size_t count = 6 * cluster.volume().groups().size();
   RandomStream& random = cluster.streams().phases;
-  TRY(const Session::Place top, session.find(old_directory));
+  TRY(const Session::Place top, session.find(directory));
   TRY_VOID(session.make(top.loc, new_gfid(random), Mkdir{.mode = 0755}));
   // Otherwise another application's sync of the root would report that this name was at risk.
   TRY(const Opendir::Reply root, session.send(Opendir{.loc = Loc::of(top.loc.parent)}));
   TRY_VOID(session.send(Fsyncdir{.fd = root.fd}));
   std::vector<std::string> paths;
   while (paths.size() < count) {
-    paths.push_back(fmt::format("{}/{}", old_directory, paths.size()));
+    paths.push_back(fmt::format("{}/{}", directory, paths.size()));
     Gfid gfid = new_gfid(random);
     gfid.bytes[0] = gfid.bytes[1] = 1;
     TRY(const Session::Place place, session.find(paths.back()));

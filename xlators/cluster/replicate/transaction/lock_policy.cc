@@ -127,14 +127,8 @@ Result<HeldLockPtr> EagerLocks::begin_eager(LockState& lock_state, const Lockee&
 }
 
 bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
-  auto* const known = op.loc.inode->slots().get<InodeState>(group_.index());
-  const LockState* const earlier = known ? known->find_lock_state(ChangeType::data) : nullptr;
-  // A file that this client has written before is probably updated again, as a session file is.
-  const bool is_updated =
-      (op.flags & (O_ACCMODE | O_APPEND)) == O_RDWR && earlier && earlier->flushed_at != Nanos(0);
-  if (!(is_updated || is_opened_to_write(op.flags)) || !group_.options().eager_lock ||
-      delay() == Nanos(0) || caller.is_internal() ||
-      caller_flags::has(caller, caller_flags::housekeeping))
+  if (!is_opened_to_write(op.flags) || !group_.options().eager_lock || delay() == Nanos(0) ||
+      caller.is_internal() || caller_flags::has(caller, caller_flags::housekeeping))
     return false;
   LockState& lock_state =
       op.loc.inode->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
@@ -142,7 +136,7 @@ bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
   lock_state.is_reopened = !is_contended && is_recent(lock_state.flushed_at);
   // An open must not make a thin arbiter vote.
   const bool needs_vote = group_.quorum().is_arbitrated() && group_.up() != group_.all();
-  return (is_updated || writes_opened_files_) && !is_contended && !needs_vote;
+  return writes_opened_files_ && !is_contended && !needs_vote;
 }
 
 void EagerLocks::lock_for_open(const InodePtr& file, const Call& caller) {
@@ -306,14 +300,7 @@ std::optional<EagerLocks::LockRef> EagerLocks::share_attributes(const InodePtr& 
 }
 
 void EagerLocks::on_released(HeldLock& held) {
-  if (held.is_for_open() && !held.has_changes()) {
-    writes_opened_files_ = false;
-    held.inode()
-        ->slots()
-        .get_or_make<InodeState>(group_.index())
-        .lock_state(ChangeType::data)
-        .flushed_at = Nanos(0);
-  }
+  if (held.is_for_open() && !held.has_changes()) writes_opened_files_ = false;
   if (held.is_from_creation && held.type() == ChangeType::metadata)
     sets_new_attributes_ = held.has_changes();
 }

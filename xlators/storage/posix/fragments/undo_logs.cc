@@ -210,6 +210,7 @@ Result<Void> UndoLogs::recover(const UndoSlots::Copy& copy) {
 std::vector<Gfid> UndoLogs::files() {
   const std::lock_guard lock(mutex_);
   std::vector<Gfid> gfids;
+  gfids.reserve(logs_.size());
   for (const auto& [gfid, index] : logs_) gfids.push_back(gfid);
   return gfids;
 }

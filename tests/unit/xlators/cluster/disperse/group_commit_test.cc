@@ -288,8 +288,11 @@ TEST_F(GroupCommitTest, ABrickThatIsBeingHealedGetsTheGroups) {
     scene.gate(0).on_xdata = [&](Dict& xdata) {
       groups += xdata.contains(write_ranges::list) && !xdata.contains(disperse_keys::write_base);
     };
+    int all_groups = 0;
+    scene.gate(1).on_xdata = [&](Dict& xdata) { all_groups += xdata.contains(write_ranges::list); };
     scene.write(scattered(8));
-    EXPECT_EQ(groups, 1);
+    EXPECT_GT(all_groups, 0);
+    EXPECT_EQ(groups, all_groups);
     settle();
     heal_all(group);
     group.stop(4);

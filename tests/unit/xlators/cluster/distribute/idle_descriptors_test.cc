@@ -60,7 +60,9 @@ class IdleDescriptors : public MoveTest {
   void expect_no_deleted_files() {
     this_fiber::sleep_for(5s);
     for (std::size_t brick = 0; brick < bricks.size(); ++brick)
-      EXPECT_TRUE(std::filesystem::is_empty(on_brick(brick, ".glusterfs/unlink"))) << brick;
+      for (const auto& left :
+           std::filesystem::directory_iterator(on_brick(brick, ".glusterfs/unlink")))
+        EXPECT_EQ(left.path().filename(), "undo-slots") << brick;
   }
 };
 

@@ -181,19 +181,6 @@ TEST_F(KnownAnswersTest, OpensStopLockingWhileNoWriteFollowsThem) {
   });
 }
 
-TEST_F(KnownAnswersTest, AnOpenForReadingAndWritingLocksOnlyAFileThatWasWrittenLastTime) {
-  with_directory("replica3", [&](App& app, App&) {
-    const Loc file = app.at("d/f1");
-    const auto touch = [&] {
-      app.send(Flush{.fd = app.send(Open{.loc = file, .flags = O_RDWR}).fd});
-    };
-    append(app, file, "line");
-    this_fiber::sleep_for(3s);
-    EXPECT_EQ(requests_of(app, touch).of("inodelk"), 3U);
-    EXPECT_EQ(requests_of(app, touch).of("inodelk"), 0U);
-  });
-}
-
 TEST_F(KnownAnswersTest, ASyncOfADelegatedDirectoryTakesOneRoundTrip) {
   with_directory("2x3", [&](App& app, App& other) {
     const Loc directory = app.at("d");
