@@ -8,7 +8,7 @@ import recovery
 import rows
 from application_rows import RATES, ROUND_TRIPS
 from costs import (caching, checksums, clones, credentials, data_recovery, failing_bricks, failover, kubernetes, lanes,
-                   many_clients, redundancy, response_times, restarts, rolling_reboot, sharing, volume_check)
+                   many_clients, names, redundancy, response_times, restarts, rolling_reboot, sharing, volume_check)
 from export_rows import EXPORT_ROUND_TRIPS, EXPORTS
 from scale import heal, large_directory, pools, power_loss, rebalance, walks
 
@@ -20,7 +20,7 @@ GROUPS = [TREE, network_rows.Streams(), network_rows.LimitedLink(), rows.SmallFi
 # The groups of `tools/bench --costs`.
 COSTS = [experiment for topic in (checksums, credentials, data_recovery, sharing, redundancy, response_times,
                                   restarts, kubernetes, clones, volume_check, many_clients, caching, failing_bricks,
-                                  rolling_reboot, lanes, failover)
+                                  rolling_reboot, lanes, failover, names)
          for experiment in topic.EXPERIMENTS]
 # The groups of `tools/bench --scale`.
 SCALE = [
