@@ -45,7 +45,7 @@ Result<Undo> LocalNames::prepare_undo(Effect effect) const {
   if (effect.source) {
     TRY(const Iatt moved, look_up(*effect.source));
     effect.after = moved.gfid;
-    undo.moves_directory = moved.is_dir();
+    undo.moves_directory = moved.is_dir() && effect.source->directory != effect.name.directory;
   }
   TRY(const Iatt old, look_up(effect.name));
   effect.before = old.gfid;

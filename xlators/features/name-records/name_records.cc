@@ -94,6 +94,9 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
       return change(call, op);
     else if constexpr (AnyOf<F, Readdir, Readdirp>)
       return list(call, op);
+    else if constexpr (AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr,
+                             Xattrop, Fxattrop>)
+      return change_attributes(call, op);
     else
       return serve(call, op);
   }
@@ -117,6 +120,8 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   template <class F>
   Result<typename F::Reply> change(Call& call, F& op);
   template <class F>
+  Result<typename F::Reply> change_attributes(Call& call, F& op);
+  template <class F>
   Result<Readdir::Reply> list(Call& call, F& op);
   template <class F>
   Result<typename F::Reply> serve(Call& call, F& op);
@@ -126,6 +131,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   const Options options_;
   /// The clients that have looked something up without a session.
   std::map<Client*, ClientPtr> older_clients_;
+  std::uint64_t attribute_changes_ = 0;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
   SnapshotHold snapshot_{table_};
@@ -179,6 +185,12 @@ Result<Void> NameRecords::await(const Call& call, Access access, const Selector&
   for (const RecordPtr& record : records)
     if (record->undo) left.push_back(record->change);
   if (left.empty()) return Void{};
+  if (const auto slow = std::ranges::find_if(records, is_worth_waiting); slow != records.end()) {
+    reached("name records: a request stops waiting for a connected owner");
+    const Name& name = (*slow)->undo->effect.name;
+    log_.info("a request stops waiting for the client that is changing <gfid:{}>/{}",
+              name.directory.text(), name.name);
+  }
   if (table_.has_session(call.client)) return undecided(left);
   if (access == Access::to_object) return Void{};
   reached("name records: an older client ends the record of a change");
@@ -235,16 +247,29 @@ Result<RecordPtr> NameRecords::admit(const Call& call, Dict& xdata, const Effect
 
 template <class F>
 Result<typename F::Reply> NameRecords::change(Call& call, F& op) {
+  const std::uint64_t changes_before = attribute_changes_;
   TRY(const RecordPtr record, admit(call, op.xdata, requested_effect(op)));
-  Result<typename F::Reply> reply = next(call, op);
-  if (!record) return reply;
+  if (!record) return next(call, op);
   const Effect& effect = record->undo->effect;
+  const Result<Void> saved =
+      attribute_changes_ == changes_before ? Void{} : table_.save_attributes(effect.before);
+  Result<typename F::Reply> reply = saved ? next(call, op) : std::unexpected(saved.error());
   // A fop can fail after its change, and a CREATE can succeed by opening the existing file.
   const bool is_certain = reply && (effect.created_type == 0 || effect.before.is_null());
   const bool has_changed = is_certain || names_.shows(effect).value_or(true);
   const bool is_done = table_.end(record, has_changed);
   if (has_changed && !is_done) return too_late();
   if (is_done) (reply ? reply->xdata : reply.error().xdata).set_int(change_key, 1);
+  return reply;
+}
+
+template <class F>
+Result<typename F::Reply> NameRecords::change_attributes(Call& call, F& op) {
+  const Inode* inode = target_inode(op);
+  const Gfid object = inode != nullptr ? inode->gfid() : Gfid::null();
+  Result<typename F::Reply> reply = serve(call, op);
+  ++attribute_changes_;
+  if (reply) TRY_VOID(table_.save_attributes(object));
   return reply;
 }
 

@@ -22,7 +22,7 @@ struct SavedDirectory {
 struct Undo {
   Effect effect;
   std::optional<SavedDirectory> directory;
-  bool moves_directory = false;
+  bool moves_directory = false;  ///< To another parent. Two such moves can form a cycle.
 
   bool removes_file() const { return !effect.before.is_null() && !directory; }
   bool has_name(const Name& name) const { return effect.name == name || effect.source == name; }

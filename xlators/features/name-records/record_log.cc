@@ -19,6 +19,7 @@ namespace ashlar::name_votes {
 namespace {
 
 constexpr std::size_t reserved_bytes = std::size_t{128} << 10;
+constexpr std::size_t page_bytes = 4096;
 constexpr Nanos recreate_interval = std::chrono::seconds(30);
 
 std::uint32_t checksum_of(std::string_view bytes) {
@@ -73,6 +74,7 @@ Result<Void> RecordLog::remove_files() {
 
 std::string RecordLog::frame(const Entries& entries, std::uint64_t generation) const {
   std::string bytes;
+  bytes.reserve(page_bytes / 4);
   for (const std::string& entry : entries)
     encoding::Encoder{bytes}(entry, checksum_of(entry) + header_.id + generation);
   return bytes;
@@ -117,10 +119,13 @@ Errno RecordLog::store(const Entries& added) {
   if (state_ == State::absent)
     for (std::size_t i = 0; i < files_.size(); ++i)
       if (const auto opened = open_file(i); !opened) return opened.error().code;
-  const std::string bytes = frame(added, header_.generation);
+  std::string bytes = frame(added, header_.generation);
   const std::size_t offset = std::exchange(end_, end_ + bytes.size());
   if (state_ != State::complete || end_ >= limit_) return rewrite();
-  return write(header_.generation, offset, bytes + '\0');
+  // The kernel would read a page from the disk before it changed a part of it.
+  const bool begins_page = end_ / page_bytes != offset / page_bytes;
+  bytes.append(begins_page ? page_bytes - (end_ % page_bytes) : 1, '\0');
+  return write(header_.generation, offset, bytes);
 }
 
 Result<Void> RecordLog::flush() {

@@ -2,6 +2,7 @@
 #include "xlators/features/name-records/record_table.h"
 
 #include <algorithm>
+#include <mutex>
 #include <ranges>
 
 #include "core/invariant.h"
@@ -14,6 +15,14 @@ namespace {
 struct SessionSlot final : Slot {
   std::uint64_t number = 0;
 };
+
+std::string log_entry(const Record& record) {
+  constexpr std::size_t usual_bytes = 320;
+  std::string bytes;
+  bytes.reserve(usual_bytes);
+  encoding::Encoder{bytes}(record);
+  return bytes;
+}
 
 }  // namespace
 
@@ -53,14 +62,15 @@ Result<Void> RecordTable::read_log(const std::string& path, const std::string& c
 
 RecordLog::Entries RecordTable::snapshot() const {
   RecordLog::Entries entries;
-  for (const RecordPtr& record : records_ | std::views::values) entries.push_back(encode(*record));
+  for (const RecordPtr& record : records_ | std::views::values)
+    entries.push_back(log_entry(*record));
   return entries;
 }
 
 /// Call this after each change of a record.
 void RecordTable::store(const RecordPtr& record) {
   const ChangeId id = record->change.id;
-  file_.add(encode(*record));
+  file_.add(log_entry(*record));
   if (record->undo)
     pending_[id] = record;
   else
@@ -139,6 +149,23 @@ bool RecordTable::end(const RecordPtr& record, bool has_changed) {
   else if (record->outcome != Outcome::undecided)
     learn({record->change.id, record->outcome});
   return record->is_done;
+}
+
+Result<Void> RecordTable::save_attributes(const Gfid& object) {
+  const auto found = std::ranges::find_if(pending_, [&](const auto& one) {
+    return one.second->undo->directory && one.second->undo->effect.before == object;
+  });
+  if (found == pending_.end()) return Void{};
+  const RecordPtr record = found->second;
+  const Effect removal{.name = record->undo->effect.name};
+  const std::lock_guard lock(saving_);
+  TRY(Undo now, names_.prepare_undo(removal));
+  if (now.effect.before != object || record->is_rolling_back)
+    return fail(Errno::stale, owner_.name(), "the directory has been removed meanwhile");
+  if (!record->undo) return Void{};
+  record->undo->directory = std::move(now.directory);
+  store(record);
+  return file_.flush();
 }
 
 // --- The outcome --------------------------------------------------------------------------------

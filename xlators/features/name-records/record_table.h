@@ -29,6 +29,9 @@ class RecordTable {
   Result<RecordPtr> begin(const ClientPtr& client, Change change, Undo undo);
   /// Returns whether the change counts as carried out. Otherwise it is rolled back. May suspend.
   bool end(const RecordPtr& record, bool has_changed);
+  /// Call this after a change of the object's attributes, which the rollback of its removal must keep.
+  /// errors  stale: the removal has overtaken that change
+  Result<Void> save_attributes(const Gfid& object);
 
   Result<Answer> answer(const ClientPtr& client, const Proposal& proposal);
   /// Applies an outcome. Only an abort suspends.
@@ -63,6 +66,7 @@ class RecordTable {
   RecordLog file_{[this] { return snapshot(); }, log_};
   std::map<ChangeId, RecordPtr> records_, pending_;
   std::map<std::uint64_t, Peer> peers_;  ///< By the number of the session.
+  Mutex saving_;
   std::uint64_t rollbacks_ = 0;
 };
 
