@@ -127,6 +127,7 @@ void Posix::fini() {
   flush_times();
   unflushed_.clear();
   if (is_failed_) return;
+  remove_zero_counters();
   if (const Errno synced = offload([this] { return brick_->sync_for_stop(); }); synced != Errno::ok)
     log_.warning("cannot sync {} at shutdown: {}", brick_->path(), describe(synced));
 }

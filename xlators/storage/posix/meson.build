@@ -15,7 +15,8 @@ posix_sources = files(
   'checksums/file_length.cc', 'backend/xfs_xattr_names.cc',
   'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc',
   'entry/sorted_directories.cc', 'backend/file_system.cc', 'fragments/undo_slots.cc',
-  'recent/recent_index.cc', 'recent/listing.cc', 'backend/name_changes.cc', 'entry/held_files.cc')
+  'recent/recent_index.cc', 'recent/listing.cc', 'backend/name_changes.cc', 'entry/held_files.cc',
+  'metadata/zero_counters.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',

@@ -207,7 +207,7 @@ class Target {
   int file_fd_ = -1;  ///< Of `file_` when the fop began.
   SharedFd cached_;
   bool is_fresh_ = false;  ///< cached_ was opened here.
-  bool is_anonymous_ = false;
+  bool finds_unlinked_ = false;
   bool is_badf_ = false;
   bool may_be_nameless_ = false;  ///< An open file without any link is still the brick's copy.
   std::uint32_t type_;
@@ -439,8 +439,11 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve_held_files(const Ipc& op);
   Result<Void> purge_unlinked();
   void forget_unlinked(Object& object);
+  void free_released_files();
   void free_held(const InodePtr& inode);
   /// As clear_dying, for an object that was in the unlink directory.
+  /// A file that is neither open nor held is gone, even while it is still in .glusterfs/unlink.
+  bool keeps_unlinked(Inode& inode) { return inode.open_fds() > 0 || object_of(inode).is_held; }
   void clear_unlinked(Object& object) { object.is_dying = object.is_unlinked = false; }
   /// Closes all cached descriptors and forgets all inode numbers.
   void forget_all();
@@ -477,6 +480,8 @@ class Posix final : public EveryFopXlator<Posix> {
   void start_background();
   void flush_loop();
   void flush_times();
+  void queue_zero_counter(const Inode& inode, const Dict& operands, const Dict& results);
+  void remove_zero_counters();
   void reserve_loop();
   void janitor_loop();
 
@@ -541,6 +546,8 @@ class Posix final : public EveryFopXlator<Posix> {
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;
+  std::vector<InodePtr> released_files_;  ///< They were held, and are about to be freed.
+  std::vector<Gfid> zero_counters_;       ///< See metadata/zero_counters.cc.
   Pace uncached_read_pace_;
   Pace direct_write_pace_;
   std::atomic<bool> is_full_ = false;   ///< Only the reserve is left.

@@ -15,8 +15,8 @@ Target::Target(Posix& posix, InodePtr inode)
 }
 
 Target::Target(Posix& posix, const FdPtr& fd) : Target(posix, fd->inode()) {
-  is_anonymous_ = fd->is_anonymous();
-  if (is_anonymous_) return;
+  finds_unlinked_ = fd->is_anonymous() && posix.keeps_unlinked(*inode_);
+  if (fd->is_anonymous()) return;
   file_ = fd->slots().get<OpenFile>(posix.index());
   is_badf_ = !file_;
   if (file_) file_fd_ = file_->fd();
@@ -67,7 +67,7 @@ Result<Void> Target::locate(bool with_stat) {
   }
   if (!with_stat && (type_ != 0 || node_.is_open())) return Void{};
   Errno found = node_.stat(before_);
-  if (found == Errno::noent && is_anonymous_) {
+  if (found == Errno::noent && finds_unlinked_) {
     // The file may have been unlinked while another fd has it open.
     node_ = posix_.brick_->unlinked(gfid());
     found = node_.stat(before_);

@@ -285,6 +285,8 @@ Result<Lookup::Reply> Posix::lookup_named(Call& call, Lookup& op) {
 Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
   if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
   Target target(*this, op.loc.inode);
+  const bool finds_unlinked =
+      op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0 && keeps_unlinked(*op.loc.inode);
   const bool is_unknown = target.object().backend_ino == 0;
   const std::uint32_t writes_before = target.object().versioned_writes;
   const Settings& settings = *settings_;
@@ -331,8 +333,7 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
     if (is_dangling && brick_->handle(target.gfid()).stat(st) == Errno::ok &&
         is_directory_handle(st))
       brick_->remove_handle(target.gfid());  // the next lookup by name recreates it
-    if (code == Errno::noent && op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0)
-      return look_among_unlinked();
+    if (code == Errno::noent && finds_unlinked) return look_among_unlinked();
     return outcome;
   });
   if (!found) {

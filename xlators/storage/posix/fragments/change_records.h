@@ -55,6 +55,7 @@ class ChangeRecords {
   /// Finds the records that the last process left below `private_dir`, which stays open. Blocks.
   Errno open(int private_dir);
   std::vector<Gfid> all() const;
+  bool has(const Gfid& gfid) const { return find(gfid) || is_in_file(gfid); }
 
   /// Replaces the object's record. cost  1 or 2 syscalls, or 3 for a file
   /// errors  those of the file system; nospc: the record was only partly written

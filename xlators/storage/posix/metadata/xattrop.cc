@@ -54,10 +54,7 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   }
   if (!is_zero(operand)) {
     current = xattrop_result(type, current, operand);
-    // A missing counter reads as zero. Without this one, a fragment's xattrs can fit in its inode.
-    const bool is_clean = got >= 0 && name == names::disperse_counter && is_zero(current);
-    const Errno set =
-        is_clean ? node.remove_xattr(name.c_str()) : node.set_xattr(name.c_str(), current, 0);
+    const Errno set = node.set_xattr(name.c_str(), current, 0);
     if (set != Errno::ok) return fail(set);
   }
   reply.set_bytes(key, std::move(current));
@@ -181,6 +178,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
     }
     return reply;
   });
+  if (outcome) queue_zero_counter(target.inode(), op.dict, outcome->dict);
   if (outcome && op.xdata.contains(disperse_keys::rebuilt))
     writeback_errors_.record_rebuilt_fragment(target.gfid());
   // features/index fills in the time. Without an ordered journal, the undo log of the next write

@@ -87,6 +87,7 @@ void compare_with_string(SimGroup& group, int steps) {
   fds[0] = fds[1] = {};
   graph->stop();
   other->stop();
+  this_fiber::sleep_for(std::chrono::seconds(11));  // the bricks remove counters of zero in batches
   for (std::size_t first = 0; first + 4 <= group.size(); ++first) {
     cluster::ChildSet some;
     for (std::size_t brick = first; brick < first + 4; ++brick) some.add(brick);

@@ -102,6 +102,15 @@ TEST_P(AtomicNamesTest, AnotherClientSeesTheSpaceOfADeletedFileAtOnce) {
   });
 }
 
+TEST_P(AtomicNamesTest, ADeletedFileIsGoneBeforeTheBrickHasFreedIt) {
+  run_with_files([&](App& a, App& b) {
+    Fstat look{.fd = Fd::anonymous(b.at("d/old").inode, 0)};
+    a.send(Unlink{.loc = entry(a, "d/old")});
+    Call call;
+    EXPECT_FALSE(static_cast<Xlator&>(tap(b, 0)).fop(call, look));
+  });
+}
+
 TEST_P(AtomicNamesTest, ARecordAndItsFileOutlastAFullLogAndARestart) {
   run_with_files([&](App& a, App& b) {
     const InodePtr busy = b.mkdir(b.name("busy"));
@@ -154,6 +163,47 @@ TEST_P(AtomicNamesTest, ARolledBackDirectoryHasItsOwnerModeAndXattrs) {
     EXPECT_EQ(std::tie(after.gfid, after.mode, after.uid, after.mtime),
               std::tie(before.gfid, before.mode, before.uid, before.mtime));
     EXPECT_EQ(::getxattr((volume.bricks[0].path + "/d/empty").c_str(), "user.note", nullptr, 0), 4);
+  });
+}
+
+TEST_P(AtomicNamesTest, ARolledBackDirectoryKeepsAChangeThatRacedWithItsRemoval) {
+  adapt_brick = [](GraphSpec& spec) {
+    const auto records = std::ranges::find(spec, "features/name-records", &XlatorSpec::type);
+    const auto below = std::exchange(records->children, {"tap"});
+    spec.insert(records, {.name = "tap", .type = "test/tap", .children = below});
+  };
+  run_with_files([&](App& a, App& b) {
+    a.mkdir(a.name("d/empty"));
+    Setxattr note{.loc = Loc::of(b.at("d/empty").inode)};
+    note.dict.set_bytes(DictKey("user.note"), "kept");
+    this_fiber::sleep_for(5s);
+    static_cast<Tap*>(brick_graph(0)->find("tap"))->on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rmdir::name) return;
+      Call call;
+      EXPECT_TRUE(static_cast<Xlator&>(tap(b, 0)).fop(call, note));
+    };
+    interrupt(a, Rmdir{.loc = entry(a, "d/empty")});
+    EXPECT_EQ(b.names("d"), (Names{"empty", "new", "old"}));
+    EXPECT_EQ(total("rollbacks"), last());
+    EXPECT_EQ(::getxattr((volume.bricks[0].path + "/d/empty").c_str(), "user.note", nullptr, 0), 4);
+  });
+}
+
+TEST_P(AtomicNamesTest, RenamesOfDirectoriesWithinTheirParentsDoNotWaitForEachOther) {
+  run_with_files([&](App& a, App& b) {
+    for (const char* path : {"d/one", "e", "e/one"}) a.mkdir(a.name(path));
+    this_fiber::sleep_for(5s);
+    const Rename other{.from = entry(b, "e/one"), .to = b.name("e/two")};
+    bool is_delayed = false;
+    tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rename::name || std::exchange(is_delayed, true)) return;
+      this_fiber::sleep_for(100ms);
+      b.send(other);
+    };
+    a.send(Rename{.from = entry(a, "d/one"), .to = a.name("d/two")});
+    tap(a, last()).on_request = {};
+    EXPECT_TRUE(is_delayed);
+    EXPECT_EQ(total("rollbacks"), 0U);
   });
 }
 
