@@ -249,8 +249,8 @@ Result<typename F::Reply> Disperse::change_names(Call& call, F& op) {
   // An existing lock describes the earlier object with this gfid.
   if (const InodePtr former = again ? inodes().find(*again) : InodePtr())
     locks_.close_and_wait(*former);
-  Result<typename F::Reply> reply =
-      NameAttempt::repeat_if_overruled([&] { return lock_and_change(call, op, is_sent); });
+  Result<typename F::Reply> reply = NameAttempt::repeat_if_overruled(
+      op.xdata, [&] { return lock_and_change(call, op, is_sent); });
   if constexpr (NewEntryOrPut<F>)
     if (reply && again) index_recreated(call, inodes().intern(reply->stat));
   if constexpr (AnyOf<F, Rename, Unlink>)

@@ -113,7 +113,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
     if constexpr (AnyOf<F, Unlink, Truncate, Ftruncate>)
       if (options_.has_trash && !group_.arbiters().empty()) describe_file_for_trash(call, op);
     const auto attempt = [&] { return Transaction<F>(engine_, call, op).run(); };
-    Result<typename F::Reply> reply = NameAttempt::repeat_if_overruled(attempt);
+    Result<typename F::Reply> reply = NameAttempt::repeat_if_overruled(op.xdata, attempt);
     if constexpr (std::same_as<F, Rmdir>)
       if (reply) locks_.record_rmdir();
     if constexpr (Counts<F>)
@@ -122,7 +122,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
     if constexpr (std::same_as<F, Unlink>)
       if (!reply && reply.error() == Errno::busy && has_condition(op.xdata) &&
           heal_file_mode(call, op.loc))
-        return NameAttempt::repeat_if_overruled(attempt);
+        return NameAttempt::repeat_if_overruled(op.xdata, attempt);
     return reply;
   }
   template <InodeRead F>

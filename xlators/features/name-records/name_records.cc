@@ -18,6 +18,9 @@ namespace {
 
 /// How long a request waits for the owner of a change, before its own client decides that change.
 constexpr Nanos owner_timeout = std::chrono::seconds(5);
+/// The same for a change that waits for one with a lower ID. Two changes that reach the bricks in
+/// different orders wait for each other, and every such cycle has a wait of this kind.
+constexpr Nanos deadlock_timeout = std::chrono::milliseconds(50);
 
 Name name_of(const Loc& loc) { return {loc.pargfid(), loc.name}; }
 
@@ -110,9 +113,9 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Ipc::Reply list_older_clients() const;
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Selector& selects);
-  Result<Void> await(const Call& call, Access access, const Selector& selects);
+  Result<Void> await(const Call& call, Access access, const Selector& selects, ChangeId waiter = 0);
   Result<Void> confirm(const Call& call, Access access, std::uint64_t rollbacks_before,
-                       const Selector& selects);
+                       const Selector& selects, ChangeId waiter = 0);
   std::unexpected<Error> undecided(const std::vector<Change>& changes) const;
   std::unexpected<Error> too_late() const;
   Result<RecordPtr> admit(const Call& call, Dict& xdata, const Effect& effect);
@@ -171,16 +174,24 @@ Result<std::vector<RecordPtr>> NameRecords::select(const Selector& selects) {
   return effective;
 }
 
-/// Waits until the records that are selected now are no longer pending.
+/// Waits until the records that are selected now are no longer pending. `waiter` is the ID of
+/// the request, if that is a recorded change.
 /// errors  busy: see undecided_key
-Result<Void> NameRecords::await(const Call& call, Access access, const Selector& selects) {
+Result<Void> NameRecords::await(const Call& call, Access access, const Selector& selects,
+                                ChangeId waiter) {
   if (table_.pending().empty()) return Void{};
   TRY(const std::vector<RecordPtr> records, select(selects));
   const auto is_worth_waiting = [this](const RecordPtr& record) {
     return record->undo && (record->is_rolling_back || table_.owner_of(record->change));
   };
-  table_.changed.wait_until([&] { return std::ranges::none_of(records, is_worth_waiting); },
-                            lane().now() + owner_timeout);
+  const auto is_over = [&] { return std::ranges::none_of(records, is_worth_waiting); };
+  table_.changed.wait_until(is_over, lane().now() + deadlock_timeout);
+  for (const RecordPtr& record : records)
+    if (is_worth_waiting(record) && record->change.id < waiter && !record->is_being_decided()) {
+      reached("name records: a change overtakes one with a lower ID");
+      return undecided({record->change});
+    }
+  table_.changed.wait_until(is_over, lane().now() + owner_timeout);
   std::vector<Change> left;
   for (const RecordPtr& record : records)
     if (record->undo) left.push_back(record->change);
@@ -200,8 +211,8 @@ Result<Void> NameRecords::await(const Call& call, Access access, const Selector&
 
 /// As await(), for a reply that is complete. It may show a change that has been rolled back since.
 Result<Void> NameRecords::confirm(const Call& call, Access access, std::uint64_t rollbacks_before,
-                                  const Selector& selects) {
-  TRY_VOID(await(call, access, selects));
+                                  const Selector& selects, ChangeId waiter) {
+  TRY_VOID(await(call, access, selects, waiter));
   if (table_.rollbacks() != rollbacks_before && table_.has_session(call.client))
     return undecided({});
   return Void{};
@@ -233,8 +244,10 @@ Result<RecordPtr> NameRecords::admit(const Call& call, Dict& xdata, const Effect
     // Heal removes objects without a gfid, which a lookup rejects.
     if (!undo && !wanted) undo = Undo{.effect = effect};
     if (!undo) return std::unexpected(undo.error());
-    TRY_VOID(confirm(call, Access::to_names, rollbacks,
-                     [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); }));
+    TRY_VOID(confirm(
+        call, Access::to_names, rollbacks,
+        [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); },
+        wanted ? wanted->id : 0));
   } while (wanted && snapshot_.delays(wanted->id));
   if (!wanted || undo->effect.before == undo->effect.after) {
     TRY_VOID(table_.flush());  // a start must not take an earlier record for pending

@@ -50,7 +50,8 @@ struct Record {
   bool is_rolling_back = false;
   InodePtr held;  ///< The file that loses a name; see held_files.h.
 
-  bool is_obsolete() const { return !undo && promised == 0 && outcome == Outcome::undecided; }
+  bool is_being_decided() const { return promised != 0 || outcome != Outcome::undecided; }
+  bool is_obsolete() const { return !undo && !is_being_decided(); }
 };
 using RecordPtr = std::shared_ptr<Record>;
 

@@ -11,6 +11,8 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
       group_(agreement.group_),
       targets_(targets),
       connections_(group_.sessions()) {
+  const auto repeats = static_cast<std::uint64_t>(xdata.get_int(overruled_key).value_or(0));
+  xdata.erase(overruled_key);
   if (!agreement.is_recording_) return;
   std::vector<name_votes::Session> sessions(group_.size());
   for (const std::size_t child : targets) {
@@ -19,7 +21,8 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
     if (session && session->log == 0) return;
     if (session && group_[child].session == connections_.at(child)) sessions[child] = *session;
   }
-  change_ = {.id = group_.lane().random(),
+  // The higher ID prevails in a conflict, so the upper five bits favor a change that has given way.
+  change_ = {.id = (repeats << 59) | (group_.lane().random() >> 5),
              .sequence = agreement.next_sequence_++,
              .sessions = std::move(sessions)};
   agreement.running_.insert(change_.sequence);

@@ -37,14 +37,17 @@ class NameAttempt {
   /// Returns `cause` if no name has changed, and otherwise ENOTCONN. cost  2 round trips. Suspends.
   Error abort(Error cause);
 
-  /// Calls `change` again while other clients abort it, which they do if it is slow.
+  /// Calls `change` again while other clients abort it, which they do if it is slow or blocks them.
+  /// `xdata` is that of its request, and tells the constructor how often this has happened.
   template <class Work>
-  static auto repeat_if_overruled(Work change) {
-    constexpr int attempts_max = 10;
+  static auto repeat_if_overruled(Dict& xdata, Work change) {
+    constexpr int attempts_max = 32;
     for (int attempt = 1;; ++attempt) {
       auto reply = change();
+      if (attempt > 1) xdata.erase(overruled_key);
       if (reply || !reply.error().xdata.erase(overruled_key) || attempt == attempts_max)
         return reply;
+      xdata.set_int(overruled_key, attempt);
     }
   }
 

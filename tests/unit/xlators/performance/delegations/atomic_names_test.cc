@@ -207,6 +207,29 @@ TEST_P(AtomicNamesTest, RenamesOfDirectoriesWithinTheirParentsDoNotWaitForEachOt
   });
 }
 
+TEST_P(AtomicNamesTest, OneOfTwoChangesThatWaitForEachOtherGivesWay) {
+  run_with_files([&](App& a, App& b) {
+    use_fast_network();
+    a.mkdir(a.name("e"));
+    this_fiber::sleep_for(5s);
+    const Link first{.from = entry(a, "d/old"), .to = a.name("d/link")};
+    const Link second{.from = entry(b, "d/old"), .to = b.name("e/link")};
+    const Nanos began = Lane::current().now();
+    const auto delay = [began](std::string_view fop, Dict&) {
+      if (fop == Link::name) this_fiber::sleep_until(began + 500ms);
+    };
+    for (std::size_t brick = 0; brick <= last(); ++brick)
+      tap(brick == 0 ? b : a, brick).on_request = delay;
+    Nursery other;
+    other.spawn([&] { b.send(second); });
+    a.send(first);
+    other.join();
+    EXPECT_LT(Lane::current().now() - began, 2s) << "in simulated time";
+    EXPECT_GT(total("rollbacks"), 0U);
+    EXPECT_EQ(mount("c", "off").stat("d/old").nlink, 3U);
+  });
+}
+
 TEST_P(AtomicNamesTest, ASlowClientRepeatsAChangeThatAnotherHasAborted) {
   run_with_files([&](App& a, App& b) {
     bool is_delayed = false;
