@@ -29,7 +29,7 @@ class RecordTable {
   Result<RecordPtr> begin(const ClientPtr& client, Change change, Undo undo);
   /// Returns whether the change counts as carried out. Otherwise it is rolled back. May suspend.
   bool end(const RecordPtr& record, bool has_changed);
-  /// Call this after a change of the object's attributes, which the rollback of its removal must keep.
+  /// Call this after a change of attributes, which the rollback of the object's removal must keep.
   /// errors  stale: the removal has overtaken that change
   Result<Void> save_attributes(const Gfid& object);
 
