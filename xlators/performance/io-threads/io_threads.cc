@@ -26,6 +26,9 @@ namespace ashlar {
 namespace {
 
 constexpr Nanos stall_max = std::chrono::seconds(1);
+/// Concurrent syncs share a commit of the journal, so background work may have more of them under
+/// way than of its other requests.
+constexpr std::size_t syncs_per_background_fop = 8;
 constexpr KeyName queue_size_name{"io-thread-queue-size"};
 
 bool has_storage_below(const Xlator& xlator) {
@@ -77,7 +80,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
         options_(options),
         all_(options.thread_count),
         gates_{FairGate(options.high), FairGate(options.normal), FairGate(options.low),
-               FairGate(options.least)} {}
+               FairGate(options.least)},
+        background_syncs_(options.least * syncs_per_background_fop) {}
 
   using EveryFopXlator<IoThreads>::fop;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override {
@@ -133,6 +137,8 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     gates_[1].resize(difference(options_.normal, fresh.normal));
     gates_[2].resize(difference(options_.low, fresh.low));
     gates_[3].resize(difference(options_.least, fresh.least));
+    background_syncs_.resize(difference(options_.least * syncs_per_background_fop,
+                                        fresh.least * syncs_per_background_fop));
     options_ = fresh;
     return Void{};
   }
@@ -140,6 +146,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   void client_gone(Client& client) override {
     if (!options_.cleanup_disconnected) return;
     all_.cancel_client(&client);
+    background_syncs_.cancel_client(&client);
     for (FairGate& gate : gates_) gate.cancel_client(&client);
   }
 
@@ -198,7 +205,9 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
     const Nanos timeout =
         options_.watchdog_s > 0 ? std::chrono::seconds(options_.watchdog_s) : stall_max;
     const Nanos deadline = lane().now() + timeout;
-    FairGate& gate = gates_[static_cast<std::size_t>(call.priority)];
+    const bool is_background_sync = AnyOf<F, Fsync, Fsyncdir> && call.priority == Priority::least;
+    FairGate& gate =
+        is_background_sync ? background_syncs_ : gates_[static_cast<std::size_t>(call.priority)];
     const Wake first = enter(gate, call, cost_of(op), deadline);
     if (first == Wake::canceled) return gone(call);
     const Wake second = enter(all_, call, cost_of(op), deadline);
@@ -245,6 +254,7 @@ class IoThreads final : public EveryFopXlator<IoThreads> {
   bool is_bounded_ = false;
   FairGate all_;
   std::array<FairGate, priority_count> gates_;  ///< By Priority.
+  FairGate background_syncs_;
 };
 
 }  // namespace ashlar

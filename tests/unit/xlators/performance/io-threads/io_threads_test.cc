@@ -51,11 +51,11 @@ class IoThreadsTest : public XlatorTest {
   }
   /// Sends `count` of them at once and waits for all.
   template <class F>
-  void send_many(std::size_t count) {
+  void send_many(std::size_t count, std::int32_t pid = 1) {
     Nursery senders;
     for (std::size_t i = 0; i < count; ++i)
-      senders.spawn([this] {
-        Call call{.pid = 1};
+      senders.spawn([this, pid] {
+        Call call{.pid = pid};
         EXPECT_TRUE(send(call, F{}));
       });
     senders.join();
@@ -108,6 +108,20 @@ TEST_F(IoThreadsTest, BoundsEachPriorityByItself) {
     most = 0;
     send_many<Stat>(20);
     EXPECT_EQ(most, 16);
+  });
+}
+
+TEST_F(IoThreadsTest, LetsBackgroundSyncsShareACommit) {
+  with_bottom("storage/fake", {}, [&] {
+    child->on<Fsync>([this](Call& call, Fsync&) -> Result<Fsync::Reply> {
+      hold(call);
+      return Fsync::Reply{};
+    });
+    hold_a_second();
+    send_many<Write>(20, pids::self_heal);
+    EXPECT_EQ(most, 1);
+    send_many<Fsync>(20, pids::self_heal);
+    EXPECT_EQ(most, 8);
   });
 }
 
