@@ -439,7 +439,6 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Ipc::Reply> serve_held_files(const Ipc& op);
   Result<Void> purge_unlinked();
   void forget_unlinked(Object& object);
-  void free_released_files();
   void free_held(const InodePtr& inode);
   /// As clear_dying, for an object that was in the unlink directory.
   /// A file that is neither open nor held is gone, even while it is still in .glusterfs/unlink.
@@ -546,7 +545,6 @@ class Posix final : public EveryFopXlator<Posix> {
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;
-  std::vector<InodePtr> released_files_;  ///< They were held, and are about to be freed.
   std::vector<Gfid> zero_counters_;       ///< See metadata/zero_counters.cc.
   Pace uncached_read_pace_;
   Pace direct_write_pace_;

@@ -16,32 +16,21 @@ Result<Ipc::Reply> Posix::serve_held_files(const Ipc& op) {
   Object& object = object_of(*inode);
   object.is_held = op.op == held_files::hold_ipc;
   if (object.is_held) return Ipc::Reply{};
-  if (!object.is_unlinked || nursery_.is_closing()) {
+  if (object.is_unlinked && !nursery_.is_closing())
+    nursery_.spawn([this, inode] { free_held(inode); });
+  else
     pending_frees_.remove(inode->gfid());
-    return Ipc::Reply{};
-  }
-  constexpr Nanos free_time = std::chrono::seconds(30);
-  pending_frees_.add(inode->gfid(), free_time);
-  if (released_files_.empty()) nursery_.spawn([this] { free_released_files(); });
-  released_files_.push_back(inode);
   return Ipc::Reply{};
-}
-
-/// The outcome of one removal arrives with the next request, whose reply need not wait for the
-/// freeing. Suspends.
-void Posix::free_released_files() {
-  this_fiber::sleep_for(std::chrono::milliseconds(10));
-  for (const InodePtr& inode : std::exchange(released_files_, {})) free_held(inode);
 }
 
 /// Does what the removal of the last name has left out. An open file stays until it is closed.
 /// Suspends.
 void Posix::free_held(const InodePtr& inode) {
+  constexpr Nanos free_time = std::chrono::seconds(30);
   Object& object = object_of(*inode);
   const Gfid gfid = inode->gfid();
-  // A file with this gfid has been created and removed again, and its own release follows.
-  if (object.is_held) return;
-  const bool is_unused = object.is_unlinked && inode->open_fds() == 0;
+  pending_frees_.add(gfid, free_time);
+  const bool is_unused = object.is_unlinked && !object.is_held && inode->open_fds() == 0;
   SharedFd cached = is_unused ? object.fd : nullptr;  // its last close frees the blocks
   if (is_unused) forget_unlinked(object);
   offload_brief([&] {
