@@ -107,8 +107,6 @@ Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& mor
   found.witnesses = witnesses_of(found.seen);
   ThinArbiter* arbiter = group_.thin_arbiter();
   if (arbiter == nullptr) return found;
-  if (!loc.is_named() && loc.inode->is_root() && call.pid != pids::heal_info)
-    arbiter->record_new_brick(found.witnesses);
   // If the replicas blame each other, only a thin arbiter knows whose changes were acknowledged.
   if (accused(found.witnesses, ChangeType::data) == group_.all() ||
       accused(found.witnesses, ChangeType::metadata) == group_.all())
@@ -185,6 +183,11 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   const Witnesses witnesses = witnesses_of(seen);
   if (needs.entry || (is_dir && !(accused(witnesses, ChangeType::data) & present).empty())) {
     TRY(const Healed healed, heal_entries(caller, inode));
+    // A new brick may have had to keep the blame for its attributes until now, see undo().
+    if (group_.thin_arbiter() != nullptr && inode->is_root() && outcome == Healed::incomplete &&
+        healed == Healed::healed) {
+      TRY(outcome, heal_metadata(caller, inode, request));
+    }
     outcome = worse(outcome, healed);
   }
   replicas_.forget(*inode);
@@ -362,6 +365,8 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
 Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
                               const Witnesses& before, ChildSet unhealed, BrickLock* last) {
   Shield shield;
+  if (ThinArbiter* arbiter = group_.thin_arbiter(); arbiter != nullptr && inode->is_root())
+    TRY_VOID(arbiter->guard_new_brick(before, std::ranges::count(words, ChangeType::entry) > 0));
   const ChildSet present = present_in(before), healed = present - unhealed;
   const auto negated = [&](const Counter& counter) {
     Counter out;

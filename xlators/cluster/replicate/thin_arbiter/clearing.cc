@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "core/reached.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/monitoring/heal_progress.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -73,6 +75,19 @@ Result<Void> ThinArbiter::clear_locked() {
   }();
   file_.unlock({});
   return cleared;
+}
+
+/// As is_healed(), but the indices may list the root directory. cost  1 round trip. Suspends.
+bool ThinArbiter::is_healed_below_root() {
+  Call call{.pid = pids::self_heal};
+  Ipc list{.op = lag::check_ipc};
+  list.xdata.set_int(lag::pending, lag::pending_min);
+  const Answers<Ipc> answers = group_.wind_all(group_.all(), call, list);
+  return std::ranges::all_of(answers, [](const auto& answer) {
+    if (!answer || !*answer || recovery_keys::unverified_in((*answer)->xdata)) return false;
+    const std::string_view listed = (*answer)->xdata.get_bytes(lag::pending).value_or("");
+    return listed.empty() || listed == Gfid::root().text();
+  });
 }
 
 /// Whether both bricks have empty heal indices, which neither may have lost in a power loss.

@@ -100,9 +100,13 @@ void ThinArbiter::request_vote(std::size_t child) {
   await_vote(child);
 }
 
-void ThinArbiter::record_new_brick(const Witnesses& root) {
+Result<Void> ThinArbiter::guard_new_brick(const Witnesses& root, bool has_root_names) {
   const ChildSet others = group_.all() - new_bricks(root);
-  if (others.size() == 1) await_vote(others.front());
+  if (others.size() != 1) return Void{};
+  await_vote(others.front());
+  if (vote().leader == others || (has_root_names && is_healed_below_root())) return Void{};
+  reached("replicate heal: a new brick that is not recorded as stale keeps its blame");
+  return group_.raise(Errno::again, "the thin arbiter has not recorded the new brick as stale");
 }
 
 void ThinArbiter::await_vote(std::size_t child) {

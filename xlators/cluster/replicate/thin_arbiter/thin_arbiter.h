@@ -50,10 +50,13 @@ class ThinArbiter {
   /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
   /// cost  0 under a lease; else 1 round trip to the child and 4 to the thin arbiter. Suspends.
   void request_vote(std::size_t child);
-  /// Has a new brick recorded as stale, before heal removes the blame that identifies it.
-  /// root  the changelogs of the root directory
-  /// cost  0 unless a brick is new; then as request_vote(). Suspends.
-  void record_new_brick(const Witnesses& root);
+  /// Must succeed before heal removes blame from the root directory. Only that blame keeps the vote
+  /// from a new brick, until the brick is recorded as stale or lacks nothing any more.
+  /// root            the changelogs of the root directory
+  /// has_root_names  heal has just made the names in that directory equal
+  /// errors          again: the blame must stay
+  /// cost            0 unless a brick is new; then as request_vote(), and 1 round trip. Suspends.
+  Result<Void> guard_new_brick(const Witnesses& root, bool has_root_names);
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
   /// without a vote is read only once a second.
   /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
@@ -74,6 +77,7 @@ class ThinArbiter {
   Result<Void> clear_if_healed();
   Result<Void> clear_locked();
   bool is_healed();
+  bool is_healed_below_root();
 
   ChildGroup& group_;
   Xlator& link_;

@@ -5,10 +5,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
+#include <string>
 #include <string_view>
 
 #include "protocol/cluster/lag.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
 namespace {
@@ -244,6 +247,78 @@ void lag_after_record_is_cleared(SimGroup& group) {
 
 TEST_F(ThinArbiterTest, AnOutdatedRecordDoesNotKeepAClientWaitingForALaggingBrick) {
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lag_after_record_is_cleared));
+}
+
+void restart_with_empty_directory(SimGroup& group, std::size_t brick) {
+  group.stop(brick);
+  for (const auto& entry : std::filesystem::directory_iterator(group.path(brick)))
+    std::filesystem::remove_all(entry);
+  group.start(brick);
+  GroupTest::settle();
+}
+
+/// Returns what a new client finds in "d/f" while a brick is down: the content, or "unavailable".
+std::string content_without_brick(SimGroup& group, std::size_t brick) {
+  group.stop(brick);
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 2);
+  GroupTest::settle();
+  const auto content = [&]() -> Result<std::string> {
+    TRY(const Lookup::Reply directory, client.lookup("d"));
+    return client.content(client.inode(directory.stat), "f");
+  }();
+  graph->stop();
+  group.start(brick);
+  if (content) return *content;
+  return content.error() == Errno::notconn ? "unavailable" : describe(content.error());
+}
+
+/// Replaces the second brick as glusterd does, while the thin arbiter is down.
+void replace_brick_without_thin_arbiter(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, make_directory(client, client.root(), "d"), "f", "text");
+  GroupTest::settle();
+  group.stop(2);
+  restart_with_empty_directory(group, 1);
+  Call call;
+  Xlator& brick = SimGroup::gate(*graph, 1);
+  Lookup look{.loc = Loc::of(client.root())};
+  EXPECT_TRUE(brick.fop(call, look));
+  Xattrop blame{.loc = Loc::of(client.root())};
+  blame.dict.set_bytes(DictKey("trusted.afr.vol-client-1"),
+                       std::string("\0\0\0\1\0\0\0\1\0\0\0\1", 12));
+  EXPECT_TRUE(brick.fop(call, blame));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ANewBrickGetsNoVoteIfItsHealHasBegunWithoutTheThinArbiter) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [](SimGroup& group) {
+    replace_brick_without_thin_arbiter(group);
+    const auto daemon = start_daemon(group);
+    SimGroup::gate(*daemon, 1).before = [](std::string_view fop) {
+      const bool makes_file = fop == Mknod::name || fop == Create::name || fop == Put::name;
+      return makes_file ? Errno::io : Errno::ok;
+    };
+    settle();
+    daemon->stop();
+    EXPECT_TRUE(std::filesystem::is_empty(group.path(1) + "/d"));
+    group.start(2);
+    EXPECT_EQ(content_without_brick(group, 0), "unavailable");
+    EXPECT_EQ(content_without_brick(group, 1), "text");
+  }));
+}
+
+/// A thin arbiter that is lost can be removed from its volume only after the heal.
+TEST_F(ThinArbiterTest, TheHealOfANewBrickFinishesWithoutTheThinArbiter) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [](SimGroup& group) {
+    replace_brick_without_thin_arbiter(group);
+    heal_all(group);
+    EXPECT_TRUE(index_of(group.path(0)).empty() && index_of(group.path(1)).empty());
+    group.start(2);
+    EXPECT_EQ(content_without_brick(group, 0), "text");
+  }));
 }
 
 }  // namespace
