@@ -77,7 +77,8 @@ std::vector<ThinArbiterProblem> thin_arbiter_problems(const Volume& volume,
                                  volume.name, arbiter);
       problem.remedy = fmt::format(
           "Start the thin arbiter, or check the network. If it runs, check that its volfile has "
-          "the directory {} and admits the servers; glustershd.log has the cause. Until then both "
+          "the directory {} and admits the servers; glustershd.log has the cause. A new thin "
+          "arbiter also counts as unreachable until both bricks are up and healed. Until then both "
           "bricks are needed",
           volume.thin_arbiters.front().path);
     } else {

@@ -1,8 +1,8 @@
 // features/thin-arbiter: stores, for each replica set, which of its two bricks is stale.
 //
 // Place    the graph of a thin arbiter, right above storage/posix. One child.
-// Promise  the id file of a set never names both bricks, and a change of it is on disk before the
-//          reply. Requests for anything but id files fail with inval.
+// Promise  the id file of a set never names both bricks, and its creation or change is on disk
+//          before the reply. Requests for anything but id files fail with inval.
 #include <fcntl.h>
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace {
 
 /// What clients send, and what the translators above need for their own state.
 template <class F>
-concept ThinArbiterFop = AnyOf<F, Lookup, Create, Inodelk, Finodelk, Flush, Getxattr, Ipc, Statfs>;
+concept ThinArbiterFop = AnyOf<F, Lookup, Inodelk, Finodelk, Flush, Getxattr, Ipc, Statfs>;
 
 bool is_nonzero(std::string_view counter) {
   return counter.find_first_not_of('\0') != std::string_view::npos;
@@ -34,6 +34,10 @@ class ThinArbiterBrick final : public EveryFopXlator<ThinArbiterBrick> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
       return add(call, op);
+    } else if constexpr (AnyOf<F, Create>) {
+      TRY(Create::Reply created, next(call, op));
+      TRY_VOID(sync_names(call));
+      return created;
     } else {
       if (ThinArbiterFop<F> || !call.client) return next(call, op);
       return raise(Errno::inval, "a thin arbiter stores no files; mount the volume instead");
@@ -66,9 +70,13 @@ class ThinArbiterBrick final : public EveryFopXlator<ThinArbiterBrick> {
     TRY(DictReply changed, next(call, op));
     Fsync sync_file{.fd = Fd::anonymous(InodePtr(target_inode(op)), O_RDWR)};
     TRY_VOID(next(call, sync_file));
-    Fsyncdir sync_name{.fd = Fd::anonymous(inodes().root(), O_DIRECTORY)};
-    TRY_VOID(next(call, sync_name));
+    TRY_VOID(sync_names(call));
     return changed;
+  }
+
+  Result<Fsyncdir::Reply> sync_names(Call& call) {
+    Fsyncdir sync{.fd = Fd::anonymous(inodes().root(), O_DIRECTORY)};
+    return next(call, sync);
   }
 
   Mutex adding_;

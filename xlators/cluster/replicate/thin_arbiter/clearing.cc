@@ -23,7 +23,6 @@ std::uint64_t ThinArbiter::state_for_report() const {
 
 /// cost  1 round trip to the thin arbiter, and 1 to the bricks while one is stale. Suspends.
 Result<Void> ThinArbiter::clear_if_healed() {
-  TRY_VOID(file_.find());
   if (!is_locked_) {
     TRY(const Witness record, file_.read());
     learn(record);

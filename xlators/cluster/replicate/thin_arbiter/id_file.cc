@@ -16,20 +16,27 @@ Call IdFile::call() const { return {.pid = pids::self_heal, .lk_owner = owner_};
 Result<Void> IdFile::find() {
   if (inode_) return Void{};
   Call own = call();
-  const Loc place = Loc::of(link_.inodes().root(), name_);
-  Lookup look{.loc = place};
-  Result<Lookup::Reply> found = link_.fop(own, look);
-  if (!found && is_gone(found)) {
-    Create create{.loc = place, .flags = O_RDWR | O_CREAT | O_EXCL, .mode = 0664};
-    create.xdata.set_gfid(keys::gfid_req, link_.lane().new_gfid());
-    if (const auto made = link_.fop(own, create); !made && made.error() != Errno::exist)
-      return std::unexpected(made.error());
-    look = {.loc = place};
-    found = link_.fop(own, look);
-  }
+  Lookup look{.loc = Loc::of(link_.inodes().root(), name_)};
+  const Result<Lookup::Reply> found = link_.fop(own, look);
+  is_missing_ = !found && is_gone(found);
+  if (is_missing_)
+    return fail(Errno::noent, link_.name(),
+                "it is new, and cannot know which brick is stale; start or replace any brick that "
+                "is down, and let heal finish");
   if (!found) return std::unexpected(found.error());
   inode_ = link_.inodes().intern(found->stat);
   return Void{};
+}
+
+Result<Void> IdFile::create() {
+  Call own = call();
+  Create request{.loc = Loc::of(link_.inodes().root(), name_),
+                 .flags = O_RDWR | O_CREAT | O_EXCL,
+                 .mode = 0664};
+  request.xdata.set_gfid(keys::gfid_req, link_.lane().new_gfid());
+  if (const auto made = link_.fop(own, request); !made && made.error() != Errno::exist)
+    return std::unexpected(made.error());
+  return find();
 }
 
 Result<Void> IdFile::send_lock(const Lock& lock, LockCmd command, Flock::Type type) {

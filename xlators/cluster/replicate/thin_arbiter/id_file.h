@@ -30,8 +30,14 @@ class IdFile {
   IdFile(Xlator& link, std::string name, const CounterNames& names)
       : link_(link), name_(std::move(name)), names_(names) {}
 
-  /// Looks the file up unless it is known, and creates it if it is missing.
+  /// Looks the file up unless it is known.
+  /// errors  noent: the thin arbiter is new to this set
   Result<Void> find();
+  /// Creates the file unless it exists, and finds it. A new file says that no brick is stale.
+  Result<Void> create();
+  bool is_known() const { return static_cast<bool>(inode_); }
+  /// Whether the last lookup has failed with noent.
+  bool is_missing() const { return is_missing_; }
   /// To be called when the connection has changed, because another thin arbiter may answer now.
   void forget() { inode_ = {}; }
 
@@ -54,6 +60,7 @@ class IdFile {
   const CounterNames& names_;
   const LkOwner owner_ = LkOwner::from_number(link_.lane().random() | 1);
   InodePtr inode_;
+  bool is_missing_ = false;
 };
 
 }  // namespace ashlar::replicate

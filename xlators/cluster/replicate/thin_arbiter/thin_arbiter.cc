@@ -1,6 +1,7 @@
 // Requests, renews and releases the vote of a thin arbiter.
 #include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -53,6 +54,7 @@ void ThinArbiter::start(Nursery& nursery) {
 
 void ThinArbiter::child_connected(std::size_t child) {
   uninformed_.add(child);
+  search_at_ = Nanos(0);
   changed_.notify_all();
 }
 
@@ -82,7 +84,7 @@ bool ThinArbiter::handle(const Xlator& from, const Event& event) {
     is_up_ = is_up;
     has_reported_ = must_release_ = true;
     ++session_;
-    retry_at_ = refused_until_ = clean_until_ = Nanos(0);
+    search_at_ = retry_at_ = refused_until_ = clean_until_ = Nanos(0);
     file_.forget();
   }
   changed_.notify_all();
@@ -147,9 +149,13 @@ void ThinArbiter::wait_for_next_round(Nanos timeout) {
 void ThinArbiter::serve() {
   Nanos due = never;
   for (;;) {
-    const auto has_work = [&] { return (is_up_ && (wanted_ || is_inquired_)) || must_release_; };
+    const auto has_work = [&] {
+      return (is_up_ && (wanted_ || is_inquired_)) || must_release_ ||
+             search_time() <= group_.lane().now();
+    };
     if (changed_.wait_until(has_work, due) == Wake::canceled || this_fiber::stopping()) return;
     if (must_release_) release();
+    if (search_time() <= group_.lane().now()) find_or_create_record();
     ++rounds_begun_;
     const std::optional<std::size_t> wanted = std::exchange(wanted_, std::nullopt);
     const bool is_asked = std::exchange(is_inquired_, false) || wanted;
@@ -165,12 +171,28 @@ void ThinArbiter::serve() {
       }
     ++rounds_ended_;
     changed_.notify_all();
-    if (is_daemon_ && is_up_ && !is_asked)
+    if (is_daemon_ && is_up_ && file_.is_known() && !is_asked)
       if (const Result<Void> cleared = clear_if_healed(); !cleared && !this_fiber::stopping())
         group_.log().warning("the thin arbiter's record cannot be cleared now: {}",
                              describe(cleared.error()));
     due = is_locked_ || is_daemon_ ? group_.lane().now() + consult_interval : never;
+    due = std::min(due, search_time());
   }
+}
+
+/// A new record lets either brick get the vote, so it needs the same evidence as the clearing of
+/// one. That evidence is gone once a brick has failed, so every process tries from its start.
+/// cost  1 round trip to the thin arbiter; without a record, 2 more and is_healed(). Suspends.
+void ThinArbiter::find_or_create_record() {
+  const std::uint32_t session = session_;
+  search_at_ = group_.lane().now() + consult_interval;
+  Result<Void> found = file_.find();
+  if (file_.is_missing() && group_.up() == group_.all() && is_healed() && session == session_)
+    found = file_.create();
+  if (!group_.have_all_reported() || this_fiber::stopping()) return;
+  const Errno error = found ? Errno::ok : found.error().code;
+  if (std::exchange(search_error_, error) != error && !found)
+    group_.log().warning("the thin arbiter cannot vote yet: {}", describe(found.error()));
 }
 
 /// Reads the record under the notify lock, and first requests the vote for `wanted`.

@@ -45,7 +45,9 @@ class ThinArbiter {
   /// The value of HealProgress::thin_arbiter. Only the daemon reads the record often enough.
   std::uint64_t state_for_report() const;
   /// Whether request_vote() can be expected to succeed.
-  bool may_vote_for(std::size_t child) const { return is_up_ && !stale_.contains(child); }
+  bool may_vote_for(std::size_t child) const {
+    return is_up_ && !file_.is_missing() && !stale_.contains(child);
+  }
 
   /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
   /// cost  0 under a lease; else 1 round trip to the child and 4 to the thin arbiter. Suspends.
@@ -66,6 +68,8 @@ class ThinArbiter {
   void await_vote(std::size_t child);
   Result<Void> check_not_new(std::size_t child);
   void serve();
+  Nanos search_time() const { return is_up_ && !file_.is_known() ? search_at_ : never; }
+  void find_or_create_record();
   void keep_informed(std::size_t child);
   void wait_for_next_round(Nanos timeout);
   Result<Void> consult(std::optional<std::size_t> wanted);
@@ -90,6 +94,9 @@ class ThinArbiter {
   bool has_reported_ = false;
   std::uint32_t session_ = 0;  ///< Grows with each connect and disconnect.
   ChildSet uninformed_;        ///< The children that have not been told the current `is_up_`.
+
+  Nanos search_at_{0};  ///< When to look for the id file again while it is not known.
+  Errno search_error_ = Errno::ok;
 
   ChildSet stale_;
   bool is_locked_ = false;     ///< This process holds `own_lock_`.

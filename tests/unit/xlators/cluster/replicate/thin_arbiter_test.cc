@@ -321,5 +321,30 @@ TEST_F(ThinArbiterTest, TheHealOfANewBrickFinishesWithoutTheThinArbiter) {
   }));
 }
 
+TEST_F(ThinArbiterTest, AReplacedThinArbiterVotesOnlyAfterBothBricksAreHealed) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    settle();
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    const FdPtr fd = client.create(directory, "f").value().fd;
+    EXPECT_TRUE(client.write(fd, 0, "old"));
+    settle();
+    group.stop(1);
+    EXPECT_TRUE(client.write(fd, 0, "new"));
+    settle();
+    group.start(1);
+    settle();
+    restart_with_empty_directory(group, 2);
+    EXPECT_EQ(client.content(directory, "f").value_or(""), "new");
+    graph->stop();
+    EXPECT_EQ(content_without_brick(group, 0), "unavailable");
+    const auto daemon = start_daemon(group);
+    settle();
+    daemon->stop();
+    EXPECT_EQ(content_without_brick(group, 0), "new");
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
