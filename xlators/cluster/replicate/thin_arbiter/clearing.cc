@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "core/reached.h"
 #include "protocol/cluster/lag.h"
@@ -76,17 +75,22 @@ Result<Void> ThinArbiter::clear_locked() {
   return cleared;
 }
 
-/// As is_healed(), but the indices may list the root directory. cost  1 round trip. Suspends.
+/// As is_healed(), but the indices may list the root directory. A reply without a list does not
+/// prove that the index is empty, so the count must agree. cost  4 round trips. Suspends.
 bool ThinArbiter::is_healed_below_root() {
   Call call{.pid = pids::self_heal};
   Ipc list{.op = lag::check_ipc};
   list.xdata.set_int(lag::pending, lag::pending_min);
-  const Answers<Ipc> answers = group_.wind_all(group_.all(), call, list);
-  return std::ranges::all_of(answers, [](const auto& answer) {
-    if (!answer || !*answer || recovery_keys::unverified_in((*answer)->xdata)) return false;
-    const std::string_view listed = (*answer)->xdata.get_bytes(lag::pending).value_or("");
-    return listed.empty() || listed == Gfid::root().text();
-  });
+  const Getxattr count{.loc = Loc::of(group_.inodes().root()),
+                       .name_ = std::string(keys::xattrop_index_count.text)};
+  const auto lists_nothing_else = [&](std::size_t child) {
+    const Result<Ipc::Reply> listed = group_.wind(child, call, list);
+    if (!listed || recovery_keys::unverified_in(listed->xdata)) return false;
+    const bool has_root = listed->xdata.get_bytes(lag::pending) == Gfid::root().text();
+    const Result<Getxattr::Reply> counted = group_.wind(child, call, count);
+    return counted && counted->dict.get_int(keys::xattrop_index_count) == (has_root ? 1 : 0);
+  };
+  return lists_nothing_else(0) && lists_nothing_else(1);
 }
 
 /// Whether both bricks have empty heal indices, which neither may have lost in a power loss.

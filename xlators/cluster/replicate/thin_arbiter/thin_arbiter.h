@@ -57,7 +57,7 @@ class ThinArbiter {
   /// root            the changelogs of the root directory
   /// has_root_names  heal has just made the names in that directory equal
   /// errors          again: the blame must stay
-  /// cost            0 unless a brick is new; then as request_vote(), and 1 round trip. Suspends.
+  /// cost            0 unless a brick is new; then as request_vote(), and 4 round trips. Suspends.
   Result<Void> guard_new_brick(const Witnesses& root, bool has_root_names);
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
   /// without a vote is read only once a second.

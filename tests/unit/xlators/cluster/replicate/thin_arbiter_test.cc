@@ -294,20 +294,26 @@ void replace_brick_without_thin_arbiter(SimGroup& group) {
 }
 
 TEST_F(ThinArbiterTest, ANewBrickGetsNoVoteIfItsHealHasBegunWithoutTheThinArbiter) {
-  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [](SimGroup& group) {
-    replace_brick_without_thin_arbiter(group);
-    const auto daemon = start_daemon(group);
-    SimGroup::gate(*daemon, 1).before = [](std::string_view fop) {
-      const bool makes_file = fop == Mknod::name || fop == Create::name || fop == Put::name;
-      return makes_file ? Errno::io : Errno::ok;
-    };
-    settle();
-    daemon->stop();
-    EXPECT_TRUE(std::filesystem::is_empty(group.path(1) + "/d"));
-    group.start(2);
-    EXPECT_EQ(content_without_brick(group, 0), "unavailable");
-    EXPECT_EQ(content_without_brick(group, 1), "text");
-  }));
+  for (const bool hides_index : {false, true})
+    REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
+      replace_brick_without_thin_arbiter(group);
+      const auto daemon = start_daemon(group);
+      SimGroup::gate(*daemon, 1).before = [](std::string_view fop) {
+        const bool makes_file = fop == Mknod::name || fop == Create::name || fop == Put::name;
+        return makes_file ? Errno::io : Errno::ok;
+      };
+      // A brick that does not list its index must not count as healed.
+      for (const std::size_t brick : {0U, 1U})
+        SimGroup::gate(*daemon, brick).on_reply = [&](Dict& xdata) {
+          if (hides_index) xdata.erase(lag::pending);
+        };
+      settle();
+      daemon->stop();
+      EXPECT_TRUE(std::filesystem::is_empty(group.path(1) + "/d"));
+      group.start(2);
+      EXPECT_EQ(content_without_brick(group, 0), "unavailable");
+      EXPECT_EQ(content_without_brick(group, 1), "text");
+    }));
 }
 
 /// A thin arbiter that is lost can be removed from its volume only after the heal.
