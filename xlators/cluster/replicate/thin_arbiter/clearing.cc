@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/reached.h"
+#include "protocol/cluster/lag.h"
 #include "protocol/monitoring/heal_progress.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -21,7 +22,6 @@ std::uint64_t ThinArbiter::state_for_report() const {
 
 /// cost  1 round trip to the thin arbiter, and 1 to the bricks while one is stale. Suspends.
 Result<Void> ThinArbiter::clear_if_healed() {
-  TRY_VOID(file_.find());
   if (!is_locked_) {
     TRY(const Witness record, file_.read());
     learn(record);
@@ -73,6 +73,24 @@ Result<Void> ThinArbiter::clear_locked() {
   }();
   file_.unlock({});
   return cleared;
+}
+
+/// As is_healed(), but the indices may list the root directory. A reply without a list does not
+/// prove that the index is empty, so the count must agree. cost  4 round trips. Suspends.
+bool ThinArbiter::is_healed_below_root() {
+  Call call{.pid = pids::self_heal};
+  Ipc list{.op = lag::check_ipc};
+  list.xdata.set_int(lag::pending, lag::pending_min);
+  const Getxattr count{.loc = Loc::of(group_.inodes().root()),
+                       .name_ = std::string(keys::xattrop_index_count.text)};
+  const auto lists_nothing_else = [&](std::size_t child) {
+    const Result<Ipc::Reply> listed = group_.wind(child, call, list);
+    if (!listed || recovery_keys::unverified_in(listed->xdata)) return false;
+    const bool has_root = listed->xdata.get_bytes(lag::pending) == Gfid::root().text();
+    const Result<Getxattr::Reply> counted = group_.wind(child, call, count);
+    return counted && counted->dict.get_int(keys::xattrop_index_count) == (has_root ? 1 : 0);
+  };
+  return lists_nothing_else(0) && lists_nothing_else(1);
 }
 
 /// Whether both bricks have empty heal indices, which neither may have lost in a power loss.

@@ -45,15 +45,20 @@ class ThinArbiter {
   /// The value of HealProgress::thin_arbiter. Only the daemon reads the record often enough.
   std::uint64_t state_for_report() const;
   /// Whether request_vote() can be expected to succeed.
-  bool may_vote_for(std::size_t child) const { return is_up_ && !stale_.contains(child); }
+  bool may_vote_for(std::size_t child) const {
+    return is_up_ && !file_.is_missing() && !stale_.contains(child);
+  }
 
   /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
   /// cost  0 under a lease; else 1 round trip to the child and 4 to the thin arbiter. Suspends.
   void request_vote(std::size_t child);
-  /// Has a new brick recorded as stale, before heal removes the blame that identifies it.
-  /// root  the changelogs of the root directory
-  /// cost  0 unless a brick is new; then as request_vote(). Suspends.
-  void record_new_brick(const Witnesses& root);
+  /// Must succeed before heal removes blame from the root directory. Only that blame keeps the vote
+  /// from a new brick, until the brick is recorded as stale or lacks nothing any more.
+  /// root            the changelogs of the root directory
+  /// has_root_names  heal has just made the names in that directory equal
+  /// errors          again: the blame must stay
+  /// cost            0 unless a brick is new; then as request_vote(), and 4 round trips. Suspends.
+  Result<Void> guard_new_brick(const Witnesses& root, bool has_root_names);
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
   /// without a vote is read only once a second.
   /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
@@ -63,6 +68,8 @@ class ThinArbiter {
   void await_vote(std::size_t child);
   Result<Void> check_not_new(std::size_t child);
   void serve();
+  Nanos search_time() const { return is_up_ && !file_.is_known() ? search_at_ : never; }
+  void find_or_create_record();
   void keep_informed(std::size_t child);
   void wait_for_next_round(Nanos timeout);
   Result<Void> consult(std::optional<std::size_t> wanted);
@@ -74,6 +81,7 @@ class ThinArbiter {
   Result<Void> clear_if_healed();
   Result<Void> clear_locked();
   bool is_healed();
+  bool is_healed_below_root();
 
   ChildGroup& group_;
   Xlator& link_;
@@ -86,6 +94,9 @@ class ThinArbiter {
   bool has_reported_ = false;
   std::uint32_t session_ = 0;  ///< Grows with each connect and disconnect.
   ChildSet uninformed_;        ///< The children that have not been told the current `is_up_`.
+
+  Nanos search_at_{0};  ///< When to look for the id file again while it is not known.
+  Errno search_error_ = Errno::ok;
 
   ChildSet stale_;
   bool is_locked_ = false;     ///< This process holds `own_lock_`.
