@@ -77,16 +77,16 @@ class Program:
 class Client:
     """A mount that reaches each brick through a RenameLink."""
 
-    def __init__(self, volume, ports, seed):
-        self.volume = volume
-        self.links = [RenameLink(volume.node.address, lambda index=index: ports[index], seed + index)
-                      for index in range(len(ports))]
+    def __init__(self, volume, ports, seed, node=None):
+        self.volume, self.node = volume, node or volume.node
+        self.links = [RenameLink(server.address, lambda index=index: ports[index], seed + index)
+                      for index, server in enumerate(getattr(volume, "nodes", [volume.node] * len(ports)))]
         self.mount = self._mount()
 
     def _mount(self):
         options = (f"xlator-option=vol-client-{index}.{option}" for index, link in enumerate(self.links)
                    for option in (f"remote-host={ADDRESS}", f"remote-port={link.port}"))
-        return self.volume.node.mount(self.volume.node, self.volume.name, ",".join(options))
+        return self.node.mount(self.volume.node, self.volume.name, ",".join(options))
 
     def withhold(self, share):
         for link in self.links:
@@ -134,7 +134,7 @@ def interrupt_renames(threads, programs, victim, other, fault):
     fault()
     acknowledged = [calls[one].result() for one in programs]
     time.sleep(1.1)  # for the caches of the other client
-    outcomes = threads.map(Program.observe, programs, itertools.repeat(other.mount), acknowledged)
+    outcomes = threads.map(lambda one, is_done: one.observe(other.mount, is_done), programs, acknowledged)
     return [is_renamed for one, is_renamed in zip(programs, outcomes) if one.tag in stuck]
 
 

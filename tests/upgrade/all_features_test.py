@@ -17,6 +17,8 @@ from lib.pool import connected
 from lib.shell import wait_for
 from upgrade.previous import previous_release, previous_version, try_newer_command
 
+NEW_FEATURES = {"secured", "handles"}  # No earlier release can switch them on.
+
 
 class RollingUpgrade(Event):
     """Each half of the tree's changes is made while the pool has nodes of both releases."""
@@ -80,4 +82,5 @@ def _add_test(row):
 # Sharded volumes of 0.2.0 have no delegations.
 _add_test(QUICK_ROW._replace(event="none", features=QUICK_ROW.features - {"read-delegations"}))
 for _number, _features in enumerate(largest_sets()):
-    _add_test(Row(("replica3", "2x3", "arbiter")[_number % 3], "unsharded", "none", "snaps").adding(*_features))
+    _add_test(Row(("replica3", "2x3", "arbiter")[_number % 3], "unsharded", "none", "snaps")
+              .adding(*_features - NEW_FEATURES))

@@ -37,6 +37,11 @@ def only_before_0_2(feature):
         raise Inapplicable(f"release 0.2.0 has {feature}")
 
 
+def only_from_0_3():
+    if previous_pool_version() < 5:
+        raise Inapplicable("this test prepares its state with the options and files of release 0.3.0")
+
+
 def try_rename(node):
     """Renames a node to the short form of its address, which leads to it too."""
     listed = node.gluster("pool", "list").stdout.splitlines()[1:]
