@@ -74,8 +74,9 @@ def raw(brick):
 
 def _is_scratch(key):
     """What each brick process rewrites at its start: health check, lease file, index base files,
-    handle folders, folders of a changelog that is off."""
-    made = (".glusterfs/indices", ".glusterfs/health_check", ".glusterfs/leases", ".glusterfs/changelogs")
+    handle folders, folders of a changelog that is off, and the records of changed names."""
+    made = (".glusterfs/indices", ".glusterfs/health_check", ".glusterfs/leases", ".glusterfs/changelogs",
+            ".glusterfs/unlink/name-records.")
     return key.startswith(made) or (
         key.startswith(".glusterfs/") and len(key.removeprefix(".glusterfs/")) in (2, 5)
     )

@@ -36,26 +36,32 @@ def check_clients(box, server, form):
     assert_healed(pair.volume, form)
 
 
+@timeout(700)
 def test_clients_on_our_replica(box):
     check_clients(box, box.ours, REPLICA)
 
 
+@timeout(700)
 def test_clients_on_their_replica(box):
     check_clients(box, box.theirs, REPLICA)
 
 
+@timeout(700)
 def test_clients_on_our_arbiter(box):
     check_clients(box, box.ours, ARBITER)
 
 
+@timeout(700)
 def test_clients_on_their_arbiter(box):
     check_clients(box, box.theirs, ARBITER)
 
 
+@timeout(700)
 def test_clients_on_our_distributed_replica(box):
     check_clients(box, box.ours, TWO_SETS)
 
 
+@timeout(700)
 def test_clients_on_their_distributed_replica(box):
     check_clients(box, box.theirs, TWO_SETS)
 
