@@ -545,7 +545,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   std::vector<InodePtr> unflushed_;
-  std::vector<Gfid> zero_counters_;       ///< See metadata/zero_counters.cc.
+  std::vector<Gfid> zero_counters_;  ///< See metadata/zero_counters.cc.
   Pace uncached_read_pace_;
   Pace direct_write_pace_;
   std::atomic<bool> is_full_ = false;   ///< Only the reserve is left.
