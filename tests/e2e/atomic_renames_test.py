@@ -160,7 +160,8 @@ def run_queue(box, form, bricks):
             for client in (victim, other):
                 volume.wait_for_bricks(client.mount, bricks)
             wait_for("heal", lambda: is_healed(volume), timeout_s=180)
-            assert list(threads.map(lambda one: one.read(victim.mount), programs)) == [one.files for one in programs]
+            for program, found in zip(programs, threads.map(lambda one: one.read(victim.mount), programs)):
+                assert found == program.files, (turn, program.move, program.files, found)
             victim, other = other, victim
     assert True in outcomes and False in outcomes
     expected = {f"{one.tag}/{name}": 2 for one in programs for name in one.files}  # a name and a handle

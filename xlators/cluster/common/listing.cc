@@ -13,18 +13,39 @@
 namespace ashlar::cluster {
 namespace {
 
+/// The requests must pass through the group, which decides the changes of names that they meet.
+template <class F>
+Result<Void> visit_all_entries(ChildGroup& group, Call& call, const InodePtr& directory,
+                               std::size_t child, const Dict& xdata,
+                               const std::function<void(DirEntry&)>& visit) {
+  TRY(const Opendir::Reply opened, group.wind(child, call, Opendir{.loc = Loc::of(directory)}));
+  for (std::uint64_t offset = 0;;) {
+    F request{.fd = opened.fd, .offset = offset, .size = listing_bytes, .xdata = xdata};
+    TRY(Readdir::Reply page, group.wind_opened(child, call, request));
+    for (DirEntry& entry : page.entries) {
+      offset = entry.d_off;
+      if (entry.name != "." && entry.name != "..") visit(entry);
+    }
+    if (page.at_end || page.entries.empty()) return Void{};
+  }
+}
+
 template <class F>
 Result<std::vector<DirEntry>> read_all_entries(ChildGroup& group, Call& call,
                                                const InodePtr& directory, std::size_t child,
                                                const Dict& xdata) {
   std::vector<DirEntry> entries;
-  const FileClient files(*group[child].xlator, call);
-  TRY_VOID(files.read_directory(directory, F{.size = listing_bytes, .xdata = xdata},
+  TRY_VOID(visit_all_entries<F>(group, call, directory, child, xdata,
                                 [&](DirEntry& entry) { entries.push_back(std::move(entry)); }));
   return entries;
 }
 
 }  // namespace
+
+Result<Void> visit_entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
+                              std::size_t child, const std::function<void(DirEntry&)>& visit) {
+  return visit_all_entries<Readdirp>(group, call, directory, child, {}, visit);
+}
 
 Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                          std::size_t child, const Dict& xdata) {

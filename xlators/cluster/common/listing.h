@@ -14,6 +14,9 @@ inline constexpr std::string_view anonymous_prefix = ".glusterfs-anonymous-inode
 /// errors  the child's
 Result<std::vector<DirEntry>> entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                          std::size_t child, const Dict& xdata);
+/// As entries_on(), but passes each entry with its attributes to `visit`.
+Result<Void> visit_entries_on(ChildGroup& group, Call& call, const InodePtr& directory,
+                              std::size_t child, const std::function<void(DirEntry&)>& visit);
 /// As entries_on(), but returns only the names, sorted.
 Result<std::vector<std::string>> names_on(ChildGroup& group, Call& call, const InodePtr& directory,
                                           std::size_t child);

@@ -82,7 +82,7 @@ void Replicate::learn_names(Call& call, HeldLock& held, std::size_t child) {
   const auto opened = group_.wind(child, call, Opendir{.loc = Loc::of(held.inode())});
   if (!opened) return held.known_names.give_up();
   Readdir list{.fd = opened->fd, .size = bytes_max};
-  const auto listed = group_[child].xlator->fop(call, list);
+  const auto listed = group_.wind_opened(child, call, list);
   if (!listed || !listed->at_end) return held.known_names.give_up();
   held.known_names.complete(listed->entries);
 }

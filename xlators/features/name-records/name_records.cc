@@ -191,7 +191,11 @@ Result<Void> NameRecords::await(const Call& call, Access access, const Selector&
       reached("name records: a change overtakes one with a lower ID");
       return undecided({record->change});
     }
-  table_.changed.wait_until(is_over, lane().now() + owner_timeout);
+  // The server ends the deadlines of a lost client's requests, and its session once they are over.
+  for (const Nanos end = lane().now() + owner_timeout; !is_over() && lane().now() < end;)
+    if (call.deadline <= lane().now() ||
+        table_.changed.wait(lane().now() + deadlock_timeout) == Wake::canceled)
+      return raise(Errno::notconn, "the client no longer waits for the request");
   std::vector<Change> left;
   for (const RecordPtr& record : records)
     if (record->undo) left.push_back(record->change);

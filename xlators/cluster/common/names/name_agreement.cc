@@ -96,7 +96,8 @@ Result<name_votes::Outcome> NameAgreement::run_ballot(const name_votes::Change& 
     reached("names: too few bricks have kept their records of a change");
     return Outcome::abandoned;
   }
-  if (!rules_.is_quorum(promises.granted)) return Outcome::undecided;
+  // A brick that has promised a higher ballot may lack the change, and may have served a listing.
+  if (promises.granted != promises.intact) return Outcome::undecided;
   const Outcome chosen = promises.choose();
   // The client that first proposes a commit records the blame.
   if (chosen == Outcome::committed && promises.latest.ballot == 0 && promises.effect &&

@@ -8,7 +8,6 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
-#include "protocol/fops/file_client.h"
 #include "protocol/names/trash_directory.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
@@ -90,9 +89,7 @@ Result<Healer::DifferingNames> Healer::differing_names(Call& call, const InodePt
     seen.types.insert(entry.stat.type());
   };
   const auto listed = parallel(bricks, [&](std::size_t child) -> Result<Void> {
-    TRY(const Opendir::Reply opened, group_.wind(child, call, Opendir{.loc = Loc::of(directory)}));
-    const FileClient brick(*group_[child].xlator, call);
-    return brick.read_entries(Readdirp{.fd = opened.fd, .size = listing_bytes}, add);
+    return cluster::visit_entries_on(group_, call, directory, child, add);
   });
   for (const Result<Void>& one : listed) TRY_VOID(one);
   std::erase_if(names, [&](const auto& entry) {

@@ -5,6 +5,7 @@
 
 #include "protocol/brick/salvage.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/names/name_votes.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -144,6 +145,47 @@ TEST_P(AtomicNamesTest, AChangeThatWasSeenWithoutOneBrickStaysWhenThatBrickRetur
     EXPECT_EQ(c.error_of("d/new"), Errno::noent);
     EXPECT_EQ(c.read("d/old"), "new");
     EXPECT_EQ(c.names("d"), Names{"old"});
+  });
+}
+
+TEST_P(AtomicNamesTest, ACompetingBallotDoesNotHideABrickThatLacksTheChange) {
+  run_with_files([&](App& a, App& b) {
+    name_votes::Proposal rival{.vote = {.ballot = std::uint64_t{1} << 50}};
+    tap(a, 0).on_request = [&](std::string_view, Dict& xdata) {
+      if (const auto change = name_votes::find<name_votes::Change>(xdata, name_votes::change_key))
+        rival.change = *change;
+    };
+    interrupt(a, replacement(a));
+    tap(a, 0).on_request = {};
+    Ipc promise{.op = name_votes::propose_ipc};
+    promise.xdata.set_bytes(name_votes::message_key, name_votes::encode(rival));
+    Call call;
+    EXPECT_TRUE(static_cast<Xlator&>(tap(b, last())).fop(call, promise));
+    EXPECT_EQ(b.names("d"), (Names{"new", "old"}));
+  });
+}
+
+TEST_P(AtomicNamesTest, AWaitingRequestDoesNotKeepItsLostClientAnOwner) {
+  run_with_files([&](App& a, App& b) {
+    use_fast_network();
+    const Rename rename = replacement(a);
+    const Loc directory = b.at("d");
+    tap(a, last()).on_request = [](std::string_view fop, Dict&) {
+      if (fop == Rename::name) this_fiber::sleep_for(2s);
+    };
+    Nursery calls;
+    calls.spawn([&] { EXPECT_FALSE(a.attempt(rename)); });
+    this_fiber::sleep_for(500ms);
+    calls.spawn([&] { EXPECT_FALSE(a.attempt(Lookup{.loc = Loc::of(rename.to.parent, "old")})); });
+    this_fiber::sleep_for(500ms);
+    for (const Brick& brick : volume.bricks) {
+      network.refuse(brick.host + "@a", true);
+      network.cut(brick.host + "@a");
+    }
+    this_fiber::sleep_for(1s);
+    b.send(Lookup{.loc = directory});
+    EXPECT_EQ(total("rollbacks"), last());
+    calls.join();
   });
 }
 
