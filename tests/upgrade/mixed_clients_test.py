@@ -7,12 +7,12 @@ import shutil
 from e2e.no_root_squash_test import ALICE, OPTIONS, fails, write
 from e2e.shard_mounts_test import FRESH, data
 from lib import kinds, rolling
-from lib.case import expect_errno, timeout
+from lib.case import Inapplicable, expect_errno, timeout
 from lib.missed_removal import check_missed_removal
 from lib.pool import connected, probe
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_release
+from upgrade.previous import previous_pool_version, previous_release
 
 
 def lose_directory(brick, name):
@@ -125,4 +125,6 @@ def test_a_previous_subdirectory_mount_finds_the_shards_in_the_root(box):
 
 @kinds.for_kinds("distribute", "2x3")
 def remove_brick_loses_no_file_of_an_old_client_that_missed_it(box, kind):
+    if previous_pool_version() >= 5:
+        raise Inapplicable("a client of release 0.3.0 learns of the change from the bricks, and stops writing")
     check_missed_removal(box, previous_release(), 1 if kind == "distribute" else 3)
