@@ -97,8 +97,10 @@ def test_the_check_warns_of_simple_quota_and_on_arm_of_the_old_hash(box):
 def test_every_volume_serves_its_files_at_once_or_after_the_advice(box):
     node = box.node(box.theirs)
     volumes = {}
+    store = box.new_store(kind="xfs")  # The check can warn of the file system of the scratch directory.
     for name, (shape, commands) in FEATURES.items():
-        volumes[name] = Volume.create(node, name, store=box.new_store(kind="dir"), **shape)
+        (store / name).mkdir()
+        volumes[name] = Volume.create(node, name, store=store / name, **shape)
         fill(node, name)
         for command in commands:
             node.gluster("volume", *command.format(name).split())
