@@ -27,6 +27,18 @@ Result<std::string> zfs_property(const char* property, const std::string& datase
   return output.substr(0, output.find('\n'));
 }
 
+std::string zfs_pool_of(const std::string& dataset) { return dataset.substr(0, dataset.find('/')); }
+
+/// Without this feature, no sync covers the xattrs of a dataset with xattr=sa.
+Result<bool> has_zilsaxattr(const std::string& dataset) {
+  // Asking for the feature by name would fail on a release that does not know it.
+  const std::string pool = zfs_pool_of(dataset);
+  TRY(const std::string properties,
+      program_output({"zpool", "get", "-H", "-o", "property,value", "all", pool}, zfs_timeout));
+  return properties.contains("feature@zilsaxattr\tenabled") ||
+         properties.contains("feature@zilsaxattr\tactive");
+}
+
 Result<Void> check_zfs_settings(const Brick& brick, const std::string& dataset,
                                 const std::string& topic, Findings& findings) {
   TRY(const std::string sync, zfs_property("sync", dataset));
@@ -36,19 +48,16 @@ Result<Void> check_zfs_settings(const Brick& brick, const std::string& dataset,
                                  "discard synced data",
                                  brick_name(brick)),
                      fmt::format("Run 'zfs set sync=standard {}'", dataset));
-  // Asking for the feature by name would fail on a release that does not know it.
-  const std::string pool = dataset.substr(0, dataset.find('/'));
-  TRY(const std::string properties,
-      program_output({"zpool", "get", "-H", "-o", "property,value", "all", pool}, zfs_timeout));
-  if (!properties.contains("feature@zilsaxattr\tenabled") &&
-      !properties.contains("feature@zilsaxattr\tactive"))
+  TRY(const bool logs_xattrs, has_zilsaxattr(dataset));
+  if (!logs_xattrs)
     findings.warning(
         topic,
         fmt::format("brick {} is on a ZFS pool without the feature zilsaxattr, so a power loss can "
                     "discard the extended attributes that synced files need",
                     brick_name(brick)),
-        fmt::format("With OpenZFS 2.2 or later, run 'zpool set feature@zilsaxattr=enabled {}'",
-                    pool));
+        fmt::format("With OpenZFS 2.2 or later, run 'zpool set feature@zilsaxattr=enabled {}'. "
+                    "Until then, 'zfs set xattr=dir {}' lowers the risk",
+                    zfs_pool_of(dataset), dataset));
   return Void{};
 }
 
@@ -110,7 +119,8 @@ void check_inode_size(const Volume& volume, const Brick& brick, Findings& findin
   };
   const FileSystemFacts disk = file_system_of(brick.path);
   // check_durability() reports if the properties cannot be read.
-  if (disk.type == "zfs" && zfs_property("dnodesize", disk.device) == "legacy")
+  if (disk.type == "zfs" && zfs_property("dnodesize", disk.device) == "legacy" &&
+      has_zilsaxattr(disk.device).value_or(false))
     warn(512, fmt::format("Run 'zfs set xattr=sa dnodesize=auto {}', which applies to new files",
                           disk.device));
   if (disk.type != "xfs" && disk.type != "ext4") return;

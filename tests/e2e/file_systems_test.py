@@ -1,10 +1,13 @@
 """What depends on the bricks' file system: the size of inodes, and the rules of ZFS, which a library imitates."""
 
 import os
+import subprocess
 from pathlib import Path
 
+from e2e.busy_disk_test import traced
 from lib.case import timeout
 from lib.disks import SHARDS, DiskVolume
+from lib.lagging import frozen
 from lib.shell import run, wait_for, wait_for_daemon
 
 
@@ -57,12 +60,29 @@ def test_doctor_names_the_settings_of_zfs(box):
             (folder / name).chmod(0o755)
         return report(node, "doctor")
 
-    remedies = ("zfs set sync=standard tank/bricks'", "zilsaxattr=enabled tank'", "dnodesize=auto tank/bricks'")
+    remedies = ("zfs set sync=standard tank/bricks'", "zilsaxattr=enabled tank'", "xattr=dir tank/bricks'")
     text = doctor("[ $5 = sync ] && echo disabled || echo legacy", r"printf 'feature@zilsaxattr\tdisabled\n'")
-    assert all(remedy in text for remedy in remedies), text
+    assert "xattr=sa" not in text and all(remedy in text for remedy in remedies), text
+    text = doctor("[ $5 = sync ] && echo standard || echo legacy", r"printf 'feature@zilsaxattr\tenabled\n'")
+    assert "xattr=sa dnodesize=auto tank/bricks'" in text, text
     text = doctor("[ $5 = sync ] && echo standard || echo auto", r"printf 'feature@zilsaxattr\tactive\n'")
     assert "ZFS" not in text and "tank" not in text, text
     assert "cannot read the ZFS settings" in doctor("exit 1", "exit 1")
+
+
+def test_the_probe_on_zfs_syncs_an_object_that_has_a_name(box):
+    """ZFS keeps the changes of a deleted file out of its log, so their sync would not reach the disk."""
+    node, _ = node_on_zfs(box)
+    volume = DiskVolume.on_disks(node, "single", options=[("network.lag-timeout", "1")])
+    mount = node.mount(node, volume.name)
+    log = next((node.logs / "bricks").glob("*.log"))
+    with traced(box, volume.brick_pid(), "fsync,fdatasync") as calls:
+        with frozen(volume.disks[0].path):
+            writer = subprocess.Popen(["mkdir", mount / "d"])
+            wait_for("the stall", lambda: "completed no write" in log.read_text())
+        assert writer.wait() == 0
+        wait_for("the probe's sync", lambda: "/landfill" in calls.read_text())
+    assert "deleted" not in calls.read_text(), calls.read_text()
 
 
 @timeout(180)

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <linux/btrfs.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -18,6 +19,11 @@ namespace ashlar::posix {
 /// A direct write does not wait for the journal, which a large sync can occupy for a long time. The
 /// file is created in the landfill, so that it does not outlast a crash.
 Errno write_through_to_disk(const Brick& brick, Descriptor& file) {
+  // ZFS needs a sync, and writes nothing for that of a file without a name (zfs_log_write).
+  if (brick.file_system().caches_direct_writes) {
+    if (::futimens(brick.landfill(), nullptr) != 0) return last_errno();
+    return Node::of_fd(brick.landfill()).sync(false);
+  }
   constexpr std::size_t block_bytes = 4096;
   constexpr const char* name = "disk-probe";
   alignas(block_bytes) static const std::array<char, block_bytes> block{};
@@ -30,7 +36,6 @@ Errno write_through_to_disk(const Brick& brick, Descriptor& file) {
   const bool is_direct = ::fcntl(file.get(), F_SETFL, O_DIRECT) == 0;
   if (::lseek(file.get(), 0, SEEK_SET) < 0 || ::write(file.get(), block.data(), block.size()) < 0)
     return last_errno();
-  if (brick.file_system().caches_direct_writes) return Node::of_fd(file.get()).sync(true);
   constexpr unsigned write_and_wait = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
   return is_direct || ::sync_file_range(file.get(), 0, 0, write_and_wait) == 0 ? Errno::ok
                                                                                : last_errno();
