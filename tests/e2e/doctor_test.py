@@ -33,7 +33,7 @@ def test_every_kind_of_trouble_is_named(box):
     wait_for("nothing to complain about", lambda: doctor(nodes[0])[0] == 0)
     topics = doctor(nodes[0])[1]
     assert set(topics) == {
-        "bricks", "attributes", "heals", "space", "peers", "clocks", "names", "ports", "certificates"
+        "bricks", "attributes", "heals", "space", "peers", "clocks", "names", "ports", "certificates", "access"
     }, topics  # fmt: skip
     assert "All is well." in nodes[0].gluster("doctor").stdout
 
