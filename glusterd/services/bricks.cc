@@ -14,6 +14,7 @@
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
 #include "protocol/cluster/generation.h"
 #include "volfiles/volume_options.h"
 
@@ -193,8 +194,12 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
     return refuse(fmt::format("brick directory {} is missing{}; check that its disk is mounted",
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
-  const Result<Void> started =
-      process.run(brick_command_line(settings_, volume, brick, cluster_.state().node, ports));
+  auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
+  // Until all nodes are upgraded, this one may return to a release that would discard the slots.
+  constexpr std::uint32_t undo_slots_version = 6;
+  if (pool_version(cluster_.state()) < undo_slots_version)
+    words.insert(words.end(), {"--xlator-option", "*-posix.undo-slots=off"});
+  const Result<Void> started = process.run(words);
   std::erase(given_ports_, ports.tcp);
   std::erase(given_ports_, ports.rdma);
   if (!started) return refuse(started.error().detail);

@@ -92,11 +92,8 @@ def test_bricks_are_upgraded_after_a_kill(box):
 def test_bricks_are_upgraded_go_back_and_are_upgraded_again_after_power_losses(box):
     volume = previous_volume(box)
     for number, release in enumerate((box.ours, previous_release(), box.ours)):
-        goes_back = release is not box.ours
         with unsynced_overwrite(volume, f"file{number}"):
-            assert all((brick / SLOTS).exists() == goes_back for brick in volume.bricks)
+            assert not any((brick / SLOTS).exists() for brick in volume.bricks)
             volume.lose_power(0, 1, 2)
-        if goes_back:
-            volume.restore_power(0, 1, 2)  # as the manual requires, because only this release reads the slots
         install(volume, release)
         check_file(volume, f"file{number}", SYNCED)

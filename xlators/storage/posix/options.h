@@ -11,6 +11,7 @@ struct Options {
   std::string directory;
   std::string volume_id;
   std::string glusterd_uuid;
+  bool undo_slots = true;
   std::string hostname;
   bool o_direct = false;
   bool mandate_attribute = true;
@@ -50,6 +51,8 @@ struct Options {
       key("directory", &Options::directory, "The brick directory"),
       key("volume-id", &Options::volume_id, "UUID that the brick directory must carry"),
       key("glusterd-uuid", &Options::glusterd_uuid, "UUID of this node's glusterd"),
+      key("undo-slots", &Options::undo_slots,
+          "Make undo logs durable in a way that releases before 0.4.0 do not read"),
       key("hostname", &Options::hostname, "Host name in pathinfo; the system's own by default"),
       key("o-direct", &Options::o_direct, "Open files with O_DIRECT"),
       key("mandate-attribute", &Options::mandate_attribute,
