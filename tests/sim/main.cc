@@ -32,6 +32,7 @@ constexpr const char* usage = R"(usage: cluster_sim [OPTION...]
                         runs one operation on --volume, with the fault at that point or at each
                         point in turn; may be repeated (see tests/sim/sweep.py)
   --trace               prints all messages of a failed history, and logs to standard error
+  --timeout SECONDS     stops a history at this virtual time, and prints it as one that hangs
   --schedule N          another interleaving of the same operations and faults
   --skip PART,...       leaves out these workers, bursts and faults
   --expect MARK         fails unless a history reaches this mark; may be repeated
@@ -45,6 +46,7 @@ struct Request {
   std::string text;
   std::vector<std::string> sweeps;
   unsigned long long first = 1, last = 20, times = 1, schedule = 0;
+  unsigned long long timeout_s = sim::Plan().timeout_s;
   std::set<std::string> skipped, expected;
   bool wants_trace = false, wants_records = false, wants_layouts = false, ends_at_failure = false;
 };
@@ -52,6 +54,7 @@ struct Request {
 bool parse_value(const std::string& word, const char* value, Request& request) {
   if (word == "--times") return std::sscanf(value, "%llu", &request.times) == 1;
   if (word == "--schedule") return std::sscanf(value, "%llu", &request.schedule) == 1;
+  if (word == "--timeout") return std::sscanf(value, "%llu", &request.timeout_s) == 1;
   if (word == "--seeds") {
     const int numbers = std::sscanf(value, "%llu-%llu", &request.first, &request.last);
     if (numbers == 1) request.last = request.first;
@@ -146,7 +149,8 @@ int run_sweeps(Request request) {
   const Result<sim::Shape> shape = sim::parse_shape(*request.volume);
   if (!shape) return reject(shape.error().detail);
   XlatorLoader loader(places::built_xlators());
-  sim::Plan plan{*shape, request.first, request.schedule, {}, request.wants_trace};
+  sim::Plan plan{*shape, request.first,    request.schedule, {}, request.wants_trace,
+                 {},     request.timeout_s};
   std::size_t runs = 0, failures = 0;
   for (const std::string& sweep : request.sweeps) {
     Result<sim::Trial> trial = sim::Trial::parse(sweep);
@@ -180,8 +184,8 @@ int run_all(Request request, const char* program) {
     if (!shape) return reject(shape.error().detail);
     if (request.added) shape = sim::parse_shape(shape->name + "," + *request.added);
     if (!shape || shape->name.find(request.text) == std::string::npos) continue;
-    const sim::Plan plan{*std::move(shape), seed, request.schedule, request.skipped,
-                         request.wants_trace};
+    const sim::Plan plan{*std::move(shape),   seed, request.schedule, request.skipped,
+                         request.wants_trace, {},   request.timeout_s};
     const sim::Outcome outcome =
         request.wants_records ? run_recorded(plan, loader) : sim::run(plan, loader);
     if (!outcome.can_run) return skip();

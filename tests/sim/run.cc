@@ -14,8 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Nanos run_patience = 24h;
-
 /// Counts marks, and reports a removal that a brick has carried out only after its timeout. Unless
 /// the holder of the lock was cut off, two clients were waiting for each other.
 class Observer {
@@ -100,7 +98,7 @@ Outcome run(const Plan& plan, XlatorLoader& loader) {
   lane.spawn([&] {
     Nursery watch;
     watch.spawn([&] {
-      if (this_fiber::sleep_for(run_patience) == Wake::canceled) return;
+      if (this_fiber::sleep_for(std::chrono::seconds(plan.timeout_s)) == Wake::canceled) return;
       fmt::print("{}", trace.last());
       fmt::print(stderr, "the history hangs\n");
       std::fflush(stdout);

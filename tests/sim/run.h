@@ -23,6 +23,7 @@ struct Plan {
   bool is_detailed = false;       ///< Traces the messages, and logs to standard error.
   /// If set, this starts the cluster and takes the place of the drawn operations and faults.
   std::function<void(Cluster&)> course = {};
+  std::uint64_t timeout_s = 86'400;  ///< A history that takes more virtual time ends the program.
 };
 
 struct Outcome {
