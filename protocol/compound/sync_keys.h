@@ -15,6 +15,9 @@ inline constexpr KeyName write_count{"ashlar.write-count"};
 /// In an FSYNC, with the value 1: writes to the file are in flight, and another FSYNC will follow
 /// them. This one need not cover them, but the brick waits for those that have arrived.
 inline constexpr KeyName early{"ashlar.sync-early"};
+/// In the error of an FSYNC, with the value 1: the sync has succeeded, and the error is that of the
+/// attached XATTROP (compound_keys::count).
+inline constexpr KeyName only_step_failed{"ashlar.sync-step-failed"};
 
 /// In an FSYNC, within the client: a number. If an earlier FSYNC had the same number, this one has
 /// to cover only the changes that this client has made since.

@@ -107,8 +107,10 @@ Result<Void> Disperse::sync_for_close(Call& call, const FdPtr& fd) {
   InodeState& state = good_bricks_.state(*fd->inode());
   if (std::erase(state.writers_without_spare, fd.get()) == 0) return Void{};
   reached("disperse: a close syncs writes that have no spare fragment");
-  Fsync sync{.fd = fd};
-  const Result<Fsync::Reply> synced = fop(call, sync);
+  const Shield shield;
+  // A file that cannot be locked now has lost nothing, so that error is not kept.
+  TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
+  const Result<Fsync::Reply> synced = sync_and_unlock(call, fd, std::move(acquired));
   if (synced) return Void{};
   // The application may ignore the result of close, and rely on a later fsync.
   if (is_disk_error(synced.error().code)) state.sync_error = synced.error();
@@ -138,6 +140,11 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
+  return sync_and_unlock(call, fd, std::move(acquired));
+}
+
+/// Also reports, once, the losses that earlier syncs have found. Suspends.
+Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const FdPtr& fd, HeldLockPtr acquired) {
   const LockRef held(locks_, std::move(acquired));
   std::lock_guard no_writes(held->writing);
   Result<Fsync::Reply> reply = held->sync_on_quorum(call, fd);

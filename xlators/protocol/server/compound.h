@@ -6,6 +6,7 @@
 
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
 
 namespace ashlar::server {
@@ -76,7 +77,10 @@ Result<Void> run_compound_step(Xlator& brick, Call& call, const F& op, typename 
       Call own = housekeeping_of(call);
       counted = brick.fop(own, add);
       // The brick reports a write-back error only once, so the client could not find it again.
-      if (!counted) return std::unexpected(std::move(counted).error());
+      if (!counted) {
+        counted.error().xdata.set_int(sync_keys::only_step_failed, 1);
+        return std::unexpected(std::move(counted).error());
+      }
     } else if constexpr (std::same_as<F, Finodelk>) {
       Fxattrop add{
           .fd = op.fd, .flags = width, .dict = std::move(counters), .xdata = std::move(xdata)};

@@ -163,6 +163,8 @@ void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   if (!has_atomic_writes_ || is_synced_) return;
   ChildSet at_risk;
   for (const std::size_t child : with_disk_error(answers) - with_earlier_loss(answers)) {
+    // The fragment is durable, and lacks only its mark.
+    if (answers[child]->error().xdata.contains(sync_keys::only_step_failed)) continue;
     const Fragment& one = fragments_[child];
     if (unsynced_since_ || (!base_ && !one.durable && one.last_write_age_s < written_back_age_s))
       at_risk.add(child);

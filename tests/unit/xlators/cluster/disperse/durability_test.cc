@@ -8,6 +8,8 @@
 #include <map>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/compound/sync_keys.h"
+#include "protocol/compound_keys.h"
 #include "protocol/disperse/accept_fragments.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
@@ -1169,6 +1171,55 @@ TEST_F(DurabilityTest, CloseSyncsWritesThatHaveNoSpareFragmentAlthoughAllBricksA
       scene.fail("fsync", 0, Errno::ok);
       EXPECT_EQ(scene.sync().has_value(), sync_outcome == Errno::ok);
     }));
+}
+
+TEST_F(DurabilityTest, ACloseThatCannotLockTheFileLeavesNoErrorForTheNextFsync) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    scene.fail("write", 2, Errno::notconn);
+    scene.write(9000, 100);
+    scene.write(9100, 100);
+    settle();
+    group.stop(0);
+    settle();
+    EXPECT_EQ(scene.client.send(Flush{.fd = scene.fd}).error(), Errno::io);
+    group.start(0);
+    settle();
+    EXPECT_TRUE(scene.sync());
+  }));
+}
+
+TEST_F(DurabilityTest, ABrickSaysThatOnlyTheMarkOfASyncHasFailed) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(9000, 100);
+    Dict invalid;
+    invalid.set_bytes(disperse_keys::mark_synced, "?");
+    Gate& gate = SimGroup::gate(*scene.graph, 0);
+    bool is_said = false;
+    gate.on_xdata = [&](Dict& xdata) { compound_keys::add(xdata, compound_keys::along, invalid); };
+    gate.on_reply = [&](Dict& xdata) { is_said |= xdata.contains(sync_keys::only_step_failed); };
+    EXPECT_TRUE(scene.sync());
+    EXPECT_TRUE(is_said);
+    scene.stop_client();
+  }));
+}
+
+TEST_F(DurabilityTest, ABrickWithoutRoomForTheMarkOfASyncCausesNoRollback) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(2);
+    settle();
+    const std::string written = scene.write(9000, 100);
+    scene.fail("fsync", 0, Errno::nospc);
+    SimGroup::gate(*scene.graph, 0).on_reply = [](Dict& xdata) {
+      xdata.set_int(sync_keys::only_step_failed, 1);
+    };
+    EXPECT_FALSE(scene.sync());
+    scene.stop_client();
+    group.start(2);
+    EXPECT_TRUE(read_anew(group) == written);
+  }));
 }
 
 TEST_F(DurabilityTest, AnAnonymousWriteWithoutASpareFragmentAsksForASyncAtClose) {
