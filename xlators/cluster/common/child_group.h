@@ -247,19 +247,21 @@ class ChildGroup {
   template <class F, class Ask>
   Answers<F> ask_all(ChildSet targets, Ask ask) {
     Answers<F> answers(size());
+    const ChildSet missed = all() - up() - targets;
     parallel(targets, [&](std::size_t child) {
       answers[child].emplace(ask(child));
       return Void{};
     });
-    examine(targets, answers);
+    examine(targets, answers, missed);
     return answers;
   }
   /// Lets the group react to the failures among the answers of `targets`, before the caller counts
-  /// a quorum. ask_all() does this itself. May suspend.
+  /// a quorum. ask_all() does this itself. `missed` were down when the requests were sent, and
+  /// have not answered even if they are up now. May suspend.
   template <class AnswersOfFop>
-  void examine(ChildSet targets, const AnswersOfFop& answers) {
+  void examine(ChildSet targets, const AnswersOfFop& answers, ChildSet missed) {
     if (!examines_answers_) return;
-    ChildSet unusable = all() - up(), lacking = without_object(answers);
+    ChildSet unusable = (all() - up()) | missed, lacking = without_object(answers);
     // A child that reports an earlier loss works again.
     for (const std::size_t child : failed(answers) - with_earlier_loss(answers)) {
       const Error& error = answers[child]->error();

@@ -64,7 +64,7 @@ Result<XdataReply> pass_lock(ChildGroup& group, Call& call, F& op, const IsEnoug
       unlock_on(succeeded(answers));
       return std::move(*answers[child]);
     }
-    group.examine(up, answers);
+    group.examine(up, answers, group.all() - up);
   }
   const ChildSet granted = succeeded(answers);
   if (!granted.empty() && is_enough(granted)) return std::move(**answers[granted.front()]);

@@ -35,7 +35,7 @@ void outlast_rival(ChildGroup& group, Call& call, const Lk& op, Answers<Lk>& ans
     const bool is_last = group.lane().now() >= end;
     Answers<Lk> again = group.wind_all(asked, call, op);
     for (const std::size_t child : asked) answers[child] = std::move(again[child]);
-    group.examine(succeeded(answers) | failed(answers), answers);
+    group.examine(succeeded(answers) | failed(answers), answers, {});
     if (is_last || failed_with(answers, Errno::again).empty() ||
         this_fiber::sleep_until(std::min(group.lane().now() + pause, end)) == Wake::canceled)
       return;

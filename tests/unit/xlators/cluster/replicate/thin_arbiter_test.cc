@@ -137,6 +137,33 @@ TEST_F(ThinArbiterTest, AWriteFailsIfItsOnlyBrickIsLostWhileTheClientWaitsForThe
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_brick_during_last_vote));
 }
 
+/// The lease ends and the other brick returns while the only reply is on its way.
+void look_up_while_brick_returns(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  group.stop(1);
+  GroupTest::settle();
+  make_file(client, "f", "text");
+  GroupTest::settle();
+  SimGroup::gate(*graph, 0).after = [&](std::string_view fop) {
+    if (fop != Lookup::name || group.is_up(1)) return Errno::ok;
+    group.start(1);
+    group.stop(2);
+    group.start(2);
+    GroupTest::settle();
+    return Errno::ok;
+  };
+  const auto found = client.send(Lookup{.loc = Loc::of(client.root(), "f")});
+  EXPECT_TRUE(found) << describe(found.error());
+  EXPECT_TRUE(group.is_up(1));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ALateReplyCountsAlthoughTheOtherBrickHasReturned) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, look_up_while_brick_returns));
+}
+
 /// Shard removes the shards of a file when this lookup reports it gone.
 TEST_F(ThinArbiterTest, AnUnlinkedFileIsNotReportedGoneWhileOneBrickHasItOpen) {
   for (const std::size_t restarted : {0U, 1U})
