@@ -150,9 +150,10 @@ void Replicate::heal_in_background(const InodePtr& inode, Needs needs) {
 /// Heals an object that has a quorum but no good replica, as when one brick returned and another
 /// missed a change before the first was healed. The caller waits rather than fails. The data of
 /// a file is healed only if less than a quorum blames some replica, or by a favorite-child policy.
-/// cost  as the heal, and a round trip for each `pause`. Suspends.
+/// The pauses grow, because a heal that needs an absent brick fails again at once.
+/// cost  as the heal, and a round trip for each pause. Suspends.
 bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& inode) {
-  constexpr Nanos timeout = std::chrono::seconds(10), pause = std::chrono::milliseconds(10);
+  constexpr Nanos timeout = std::chrono::seconds(10), pause_max = std::chrono::seconds(1);
   const InodePtr keep = inode;
   const bool is_metadata = type == ChangeType::metadata;
   const bool is_data = !is_metadata && !keep->is_dir();
@@ -168,7 +169,9 @@ bool Replicate::heal_first(ChangeType type, const Call& call, const InodePtr& in
   }
   const Needs needs{.data = is_data, .metadata = is_metadata, .entry = !is_metadata && !is_data};
   const Nanos end = lane().now() + timeout;
-  while (lane().now() < end && group_.quorum().may_heal(group_.up())) {
+  for (Nanos pause = std::chrono::milliseconds(10);
+       lane().now() < end && group_.quorum().may_heal(group_.up());
+       pause = std::min(pause + pause / 2, pause_max)) {
     heal_in_background(keep, needs);
     if (this_fiber::sleep_for(pause) == Wake::canceled) return false;
     if (replicas_.good_now(type, call, keep)) return true;

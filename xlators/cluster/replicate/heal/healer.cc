@@ -360,7 +360,7 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
 
 /// Subtracts the counts in `before`, in these `words`, for the present children that are healed
 /// now. If `last` is given, bricks that support it also release that lock. Returns the children
-/// that did.
+/// that did. The dirty counts stay while they are the only sign that one of `unhealed` differs.
 /// cost  1 round trip, for entries 2. Suspends.
 Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
                               const Witnesses& before, ChildSet unhealed, BrickLock* last) {
@@ -373,14 +373,16 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
     for (const ChangeType word : words) out[word] = counter[word];
     return out.negated();
   };
-  ChildSet unlocked, self_accused;
+  ChildSet unblamed = unhealed, unlocked, self_accused;
+  for (const ChangeType word : words) unblamed -= accused(before, word);
   for (const std::size_t child : present)
     if (!before[child]->pending[child].is_zero()) self_accused.add(child);
   const auto subtract = [&](std::size_t child) {
     Dict counters = group_.names().zeros();
     for (const std::size_t other : healed)
       group_.names().set_pending(counters, other, negated(before[child]->pending[other]));
-    if (healed.contains(child)) group_.names().set_dirty(counters, negated(before[child]->dirty));
+    if (healed.contains(child) && unblamed.empty())
+      group_.names().set_dirty(counters, negated(before[child]->dirty));
     if (!last)
       return group_.wind(
           child, call,

@@ -1,4 +1,9 @@
 // What clients see of a change of attributes or of the size that has reached only some bricks.
+#include <fcntl.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -84,6 +89,58 @@ TEST_F(InterruptedChange, HealKeepsWhatAReaderOfFragmentsHasSeen) {
     REQUIRE_BRICKS(simulate(1, {.redundancy = 1}, [&](SimGroup& group) {
       expect_final_view(group, "fsetxattr", reached, view_by_fd);
     }));
+}
+
+/// Only the first replica has the label, and only its dirty counter shows the difference.
+void heal_label_after_failure(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "");
+  Fxattrop dirty{.fd = Fd::anonymous(open_file(client, "f")->inode(), O_RDWR)};
+  dirty.dict.set_bytes(DictKey("trusted.afr.dirty"), std::string("\0\0\0\0\0\0\0\1\0\0\0\0", 12));
+  Fsetxattr label = set_label(dirty.fd);
+  GroupTest::settle();
+  Xlator& first = SimGroup::gate(*graph, 0);
+  Call call;
+  EXPECT_TRUE(first.fop(call, dirty) && first.fop(call, label));
+  const auto daemon = GroupTest::start_daemon(group);
+  fail_on(*daemon, 1, "setxattr", Errno::nospc);
+  this_fiber::sleep_for(std::chrono::seconds(30));
+  daemon->stop();
+  heal_all(group);
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    EXPECT_EQ(::getxattr((group.path(brick) + "/f").c_str(), "user.label", nullptr, 0), 3) << brick;
+  graph->stop();
+}
+
+TEST_F(InterruptedChange, AHealThatFailsOnAnUnblamedReplicaIsRepeated) {
+  for (const std::size_t bricks : {2U, 3U})
+    REQUIRE_BRICKS(simulate(1, {.bricks = bricks}, heal_label_after_failure));
+}
+
+/// Only the arbiter has the current names, and the brick that could serve them rejects its heal.
+void list_while_heal_fails(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  group.stop(0);
+  GroupTest::settle();
+  make_file(client, "f", "");
+  GroupTest::settle();
+  group.stop(1);
+  group.start(0);
+  GroupTest::settle();
+  fail_on(*graph, 0, "entrylk", Errno::notconn);
+  const FdPtr root = client.send(Opendir{.loc = Loc::of(client.root())}).value().fd;
+  EXPECT_FALSE(client.send(Readdir{.fd = root, .size = 4096}));
+  const auto attempts = std::ranges::count(SimGroup::gate(*graph, 0).seen, "entrylk");
+  EXPECT_GT(attempts, 1);
+  EXPECT_LT(attempts, 50);
+  graph->stop();
+}
+
+TEST_F(InterruptedChange, AClientBacksOffFromAHealThatCannotFinish) {
+  REQUIRE_BRICKS(simulate(1, {.has_arbiter = true}, list_while_heal_fails));
 }
 
 TEST_F(InterruptedChange, OnlyTheRefusalOfAQuorumReachesTheApplication) {
