@@ -38,8 +38,9 @@ struct stat stat_of(int fd) {
 
 std::size_t size_of(int fd) { return static_cast<std::size_t>(stat_of(fd).st_size); }
 
-std::string content_of(int fd) {
-  std::string data(size_of(fd), '\0');
+/// Reuses the memory of `data`, because a brick's own files are large and are synced often.
+std::string content_of(int fd, std::string data = {}) {
+  data.resize(size_of(fd));
   check(::pread(fd, data.data(), data.size(), 0) == static_cast<ssize_t>(data.size()),
         "a file on a brick can be read");
   return data;
@@ -160,11 +161,10 @@ int FileSystem::sync_file(int fd, bool is_datasync) {
     commit_journal();
     return 0;
   }
-  std::string cached = content_of(file->fd);
-  if (errors_.write_back != 0 && cached != file->durable && belongs_to_volume(fd)) {
-    fail_write_back(*file, cached.size());
+  if (errors_.write_back != 0 && belongs_to_volume(fd) && content_of(file->fd) != file->durable) {
+    fail_write_back(*file, size_of(file->fd));
   } else {
-    file->durable = std::move(cached);
+    file->durable = content_of(file->fd, std::move(file->durable));
     if (std::exchange(file->needs_commit, false) || !is_datasync)
       commit_journal();
     else if (committed_)
@@ -203,7 +203,7 @@ int FileSystem::sync_all() {
   if (is_brick_killed) return ECANCELED;
   const OwnCalls own;
   for (auto& [ino, file] : files_) {
-    file.durable = content_of(file.fd);
+    file.durable = content_of(file.fd, std::move(file.durable));
     file.needs_commit = false;
   }
   commit_journal();
