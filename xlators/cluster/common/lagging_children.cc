@@ -102,6 +102,8 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
       evidence.pending.insert(inode.gfid());
   });
   TRY_VOID(check_objects(std::move(evidence.pending), evidence.working, lagging));
+  if (hooks_.obtain_vote && !hooks_.obtain_vote(evidence.working))
+    return group_.raise(Errno::again, "the thin arbiter has not voted for the other brick");
   if (witnesses_among(group_.same_session(evidence.working, sessions)) != evidence.working)
     return group_.raise(Errno::again, "another brick of its set has just failed");
   return check_witnesses(evidence.working, lagging);

@@ -19,7 +19,7 @@ namespace ashlar::cluster {
 ///          Without that evidence it waits.
 class LaggingChildren {
  public:
-  /// The translator's part. Only `refresh` may suspend.
+  /// The translator's part. Only `refresh` and `obtain_vote` may suspend.
   struct Hooks {
     /// Whether these children can acknowledge a change.
     std::function<bool(ChildSet children)> is_quorum;
@@ -33,6 +33,8 @@ class LaggingChildren {
     std::function<bool()> has_tie_breaker = {};
     /// Asks that third party for what is_quorum() needs to know. May be empty.
     std::function<void()> refresh = {};
+    /// Makes that third party commit itself to these children, or returns false. May be empty.
+    std::function<bool(ChildSet children)> obtain_vote = {};
   };
 
   LaggingChildren(ChildGroup& group, Nursery& nursery, Hooks hooks);

@@ -292,6 +292,10 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
        .refresh =
            [this] {
              if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->inquire();
+           },
+       .obtain_vote =
+           [this](ChildSet children) {
+             return group_.options().is_heal_daemon || group_.seek_quorum(children);
            }}};
   /// The children that have reported an empty heal index on their current connection.
   ChildSet clean_;

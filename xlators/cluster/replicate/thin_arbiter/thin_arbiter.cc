@@ -127,16 +127,19 @@ void ThinArbiter::await_vote(std::size_t child) {
 }
 
 void ThinArbiter::inquire(bool must_be_fresh) {
-  const Vote known = vote();
   if (must_be_fresh) clean_until_ = Nanos(0);
-  if (!known.leader.empty() || (known.is_clean && !must_be_fresh) || !is_up_ ||
-      group_.lane().now() < retry_at_)
-    return;
-  is_inquired_ = true;
-  const std::uint64_t round = rounds_begun_ + 1;
+  const Nanos began = group_.lane().now();
   const Shield shield;
-  wait_for_next_round(inquiry_timeout);
-  if (rounds_ended_ < round) retry_at_ = group_.lane().now() + inquiry_pause;
+  for (Nanos now = began; vote().leader.empty() && !vote().is_clean && is_up_ && now >= retry_at_;
+       now = group_.lane().now()) {
+    const Nanos end = std::max(began + inquiry_timeout, clearing_until_);
+    if (now >= end) {
+      retry_at_ = now + inquiry_pause;
+      return;
+    }
+    is_inquired_ = true;
+    wait_for_next_round(end - now);
+  }
 }
 
 void ThinArbiter::wait_for_next_round(Nanos timeout) {
@@ -161,11 +164,9 @@ void ThinArbiter::serve() {
     const bool is_asked = std::exchange(is_inquired_, false) || wanted;
     if (is_up_ && (is_asked || is_locked_))
       if (const Result<Void> consulted = consult(wanted); !consulted) {
-        const Nanos until = group_.lane().now() + consult_interval;
-        retry_at_ = until;
         if (consulted.error() != Errno::again) {
           group_.log().warning("the thin arbiter gives no vote: {}", describe(consulted.error()));
-          refused_until_ = until;
+          retry_at_ = refused_until_ = group_.lane().now() + consult_interval;
         }
         release();
       }
@@ -196,15 +197,12 @@ void ThinArbiter::find_or_create_record() {
 }
 
 /// Reads the record under the notify lock, and first requests the vote for `wanted`.
-/// errors  again: a daemon holds or awaits the notify lock · those of the thin arbiter
+/// errors  again: a daemon awaits the notify lock · those of the thin arbiter
 Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
   const std::uint32_t session = session_;
   if (wanted && !has_counted_) TRY_VOID(check_not_new(*wanted));
   TRY_VOID(file_.find());
-  if (!is_locked_) {
-    TRY_VOID(file_.lock(own_lock_, wanted ? LockCmd::setlkw : LockCmd::setlk));
-    is_locked_ = true;
-  }
+  if (!is_locked_) TRY_VOID(take_notify_lock());
   // The lease begins before the request, whose reply proves that the lock was still held.
   const Nanos sent_at = group_.lane().now();
   const std::size_t other = wanted == std::size_t{0} ? 1 : 0;
@@ -234,6 +232,17 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
         group_[*wanted].xlator->name(), group_[other].xlator->name());
   }
   return Void{};
+}
+
+/// The first request does not block, so that inquire() can tell a daemon from a silent thin arbiter.
+Result<Void> ThinArbiter::take_notify_lock() {
+  Result<Void> locked = file_.lock(own_lock_, LockCmd::setlk);
+  if (!locked && locked.error() == Errno::again) {
+    clearing_until_ = group_.lane().now() + 2 * lease_time;
+    locked = file_.lock(own_lock_, LockCmd::setlkw);
+  }
+  is_locked_ = locked.has_value();
+  return locked;
 }
 
 /// A new brick that had the vote would report the files that it still lacks as removed.

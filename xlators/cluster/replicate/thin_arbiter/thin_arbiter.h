@@ -60,7 +60,7 @@ class ThinArbiter {
   /// cost            0 unless a brick is new; then as request_vote(), and 4 round trips. Suspends.
   Result<Void> guard_new_brick(const Witnesses& root, bool has_root_names);
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
-  /// without a vote is read only once a second.
+  /// without a vote is read only once a second. Waits for a daemon that is clearing the record.
   /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
   void inquire(bool must_be_fresh = false);
 
@@ -73,6 +73,7 @@ class ThinArbiter {
   void keep_informed(std::size_t child);
   void wait_for_next_round(Nanos timeout);
   Result<Void> consult(std::optional<std::size_t> wanted);
+  Result<Void> take_notify_lock();
   Result<Witness> record_as_stale(std::size_t child);
   void learn(const Witness& record);
   void release();
@@ -108,10 +109,11 @@ class ThinArbiter {
   Nanos lease_ends_{0};
   std::uint64_t term_ = 0;
   ChildSet stale_in_term_;
-  Nanos renewed_at_{0};     ///< When the last lease began.
-  Nanos clean_until_{0};    ///< The record was without a vote a second before this time.
-  Nanos retry_at_{0};       ///< An inquiry has failed, and none is made before this time.
-  Nanos refused_until_{0};  ///< The same for a request for the vote.
+  Nanos renewed_at_{0};      ///< When the last lease began.
+  Nanos clean_until_{0};     ///< The record was without a vote a second before this time.
+  Nanos retry_at_{0};        ///< An inquiry has failed, and none is made before this time.
+  Nanos refused_until_{0};   ///< The same for a request for the vote.
+  Nanos clearing_until_{0};  ///< A daemon has the notify lock, and should release it by then.
 
   std::optional<std::size_t> wanted_;
   bool is_inquired_ = false;

@@ -245,6 +245,18 @@ TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
     }));
 }
 
+/// Reports to the client that the second brick lags.
+bool leaves_second_brick(Graph& graph) {
+  Gate& lagging = SimGroup::gate(graph, 1);
+  lagging.seen.clear();
+  CacheInvalidation report;
+  report.xdata.set_int(lag::state, static_cast<std::int64_t>(lag::State::stalled));
+  report.xdata.set_int(lag::timeout, lag::default_timeout_s);
+  lagging.notify(*lagging.children().front(), report);
+  this_fiber::sleep_for(std::chrono::seconds(1));
+  return std::ranges::count(lagging.seen, Ipc::name) > 0;
+}
+
 /// The client has last read the record while it named the first brick, which has been healed since.
 void lag_after_record_is_cleared(SimGroup& group) {
   const auto graph = group.start_client();
@@ -261,19 +273,64 @@ void lag_after_record_is_cleared(SimGroup& group) {
   const auto daemon = GroupTest::start_daemon(group);
   this_fiber::sleep_for(std::chrono::seconds(30));
   daemon->stop();
-  Gate& lagging = SimGroup::gate(*graph, 1);
-  lagging.seen.clear();
-  CacheInvalidation report;
-  report.xdata.set_int(lag::state, static_cast<std::int64_t>(lag::State::stalled));
-  report.xdata.set_int(lag::timeout, lag::default_timeout_s);
-  lagging.notify(*lagging.children().front(), report);
-  this_fiber::sleep_for(std::chrono::seconds(1));
-  EXPECT_TRUE(std::ranges::count(lagging.seen, Ipc::name) > 0) << "the client keeps waiting";
+  EXPECT_TRUE(leaves_second_brick(*graph)) << "the client keeps waiting";
   graph->stop();
 }
 
 TEST_F(ThinArbiterTest, AnOutdatedRecordDoesNotKeepAClientWaitingForALaggingBrick) {
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lag_after_record_is_cleared));
+}
+
+void lag_while_record_is_unreadable(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupTest::settle();
+  SimGroup::gate(*graph, 2).before = [](std::string_view) { return Errno::io; };
+  EXPECT_FALSE(leaves_second_brick(*graph));
+  SimGroup::gate(*graph, 2).before = {};
+  GroupTest::settle();
+  EXPECT_TRUE(leaves_second_brick(*graph));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AClientLeavesALaggingBrickOnlyWithTheVoteForTheOther) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lag_while_record_is_unreadable));
+}
+
+/// The stale brick lacks the file, and the client needs the record to judge that.
+void lock_while_daemon_holds_record(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  group.stop(1);
+  make_file(client, "f", "text");
+  const FdPtr fd = open_file(client, "f");
+  group.start(1);
+  const auto other = group.start_client();
+  GroupTest::settle();
+  Xlator& arbiter = SimGroup::gate(*other, 2);
+  Call daemon{.pid = pids::self_heal, .lk_owner = LkOwner::from_number(9)};
+  Lookup find{.loc = Loc::of(other->inodes().root(), "trusted.afr.vol-ta-2")};
+  Inodelk whole{.loc = Loc::of(other->inodes().intern(arbiter.fop(daemon, find).value().stat)),
+                .volume = "afr.ta.dom-notify",
+                .cmd = LockCmd::setlkw,
+                .flock = {.type = Flock::write}};
+  EXPECT_TRUE(arbiter.fop(daemon, whole));
+  Nursery later;
+  later.spawn([&] {
+    this_fiber::sleep_for(std::chrono::seconds(4));
+    whole.flock.type = Flock::unlock;
+    EXPECT_TRUE(arbiter.fop(daemon, whole));
+  });
+  const auto locked =
+      client.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}});
+  EXPECT_TRUE(locked) << describe(locked.error());
+  later.join();
+  other->stop();
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AClientWaitsForTheRecordWhileADaemonTriesToClearIt) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lock_while_daemon_holds_record));
 }
 
 void restart_with_empty_directory(SimGroup& group, std::size_t brick) {
