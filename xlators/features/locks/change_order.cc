@@ -49,4 +49,17 @@ Wake ChangeOrder::Place::wait_for_earlier_changes() {
   }
 }
 
+Wake ChangeOrder::wait_for_removal(const Loc& name) {
+  const auto removes = [&](const Change& change) {
+    return share_a_name({.removed = change.effects.removed}, {.removed = &name});
+  };
+  for (;;) {
+    const auto removal = std::ranges::find_if(changes_, removes);
+    if (removal == changes_.end()) return Wake::signaled;
+    reached("locks: a lookup waits for the removal of its name");
+    removal->is_awaited = true;
+    if (ended_.wait() == Wake::canceled) return Wake::canceled;
+  }
+}
+
 }  // namespace ashlar::locks

@@ -38,6 +38,10 @@ class ChangeOrder {
     std::list<Change>::iterator own_;
   };
 
+  /// Suspends while a change that removes the name is in progress.
+  /// cost  a pass over the changes in progress
+  Wake wait_for_removal(const Loc& name);
+
  private:
   std::list<Change> changes_;  ///< Oldest first.
   Condition ended_;

@@ -72,6 +72,7 @@ class Locks final : public EveryFopXlator<Locks> {
   Result<Getactivelk::Reply> fop(Call& call, Getactivelk& op) override;
   Result<Setactivelk::Reply> fop(Call& call, Setactivelk& op) override;
 
+  Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
   Result<Unlink::Reply> fop(Call& call, Unlink& op) override;
   Result<Rmdir::Reply> fop(Call& call, Rmdir& op) override;
   Result<Rename::Reply> fop(Call& call, Rename& op) override;

@@ -26,6 +26,15 @@ OnFileLock file_lock_rule(const Call& call, const F& op) {
 
 }  // namespace
 
+/// A removal that began before the file lock was granted cannot yield to it any more. The holder
+/// relies on its lookup of the name, which must therefore show the outcome of that removal.
+Result<Lookup::Reply> Locks::fop(Call& call, Lookup& op) {
+  if (range_lock_counts_.has_file_lock() && op.loc.is_named() && call.client &&
+      change_order_.wait_for_removal(op.loc) == Wake::canceled)
+    return raise(Errno::intr);
+  return every(call, op);
+}
+
 Result<Unlink::Reply> Locks::fop(Call& call, Unlink& op) { return remove(call, op, op.loc); }
 Result<Rmdir::Reply> Locks::fop(Call& call, Rmdir& op) { return remove(call, op, op.loc); }
 /// A rename into the recycle bin stands for an unlink of its source, and replaces nothing.

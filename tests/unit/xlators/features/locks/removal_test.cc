@@ -122,6 +122,22 @@ TEST_F(RemovalTest, AnUnlinkYieldsToTheFileLockOfItsOwnClient) {
   });
 }
 
+TEST_F(RemovalTest, TheHolderOfTheFileLockDoesNotFindANameThatIsBeingRemoved) {
+  with_tree([&] {
+    child->on<Unlink>([](Call&, Unlink&) -> Result<ParentReply> {
+      this_fiber::sleep_for(seconds(10));
+      return ParentReply{};
+    });
+    const auto unlink = start_unlink(alice);
+    ASSERT_EQ(lock(bob, 1, LockCmd::setlk, file_lock::domain), Errno::ok);
+    Call call = call_of(bob);
+    EXPECT_TRUE(send(call, Lookup{.loc = Loc::of(dir, "other")}));
+    EXPECT_FALSE(unlink->outcome);
+    EXPECT_TRUE(send(call, Lookup{.loc = Loc::of(dir, "f")}));
+    EXPECT_EQ(unlink->outcome, Errno::ok);
+  });
+}
+
 TEST_F(RemovalTest, OnlyTheUnlinkOfAnOlderClientWaitsForTheFileLock) {
   with_tree([&] {
     ASSERT_EQ(lock(bob, 1, LockCmd::setlk, file_lock::domain), Errno::ok);
