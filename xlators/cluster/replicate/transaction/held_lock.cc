@@ -163,6 +163,7 @@ ChildSet HeldLock::add_names(ChildSet targets, std::span<const std::string> name
     Dict xdata;
     xdata.set_text(index_keys::entry_create, entry);
     targets &= succeeded(xattrop(targets, group_.names().zeros(), xdata));
+    has_unindexed_name_ |= targets.empty();
   }
   names_.insert(names_.end(), names.begin(), names.end());
   return targets;
@@ -329,10 +330,12 @@ void HeldLock::leave_in_doubt() {
   group_.names().set_dirty(counters, Counter::of(type(), 1));
   if (!dirty_on_.contains(targets))
     dirty_on_ |= succeeded(xattrop(targets - dirty_on_, counters, {}));
-  if (type() == ChangeType::entry) return;
+  if (type() == ChangeType::entry && !std::exchange(has_unindexed_name_, false)) return;
   // This makes the bricks report a pending heal. One that has lost the connection does so anyway.
+  // On a directory, a count of data makes heal compare all names and not only the indexed ones.
   Dict report;
-  group_.names().set_dirty(report, {});
+  group_.names().set_dirty(report,
+                           Counter::of(ChangeType::data, type() == ChangeType::entry ? 1 : 0));
   (void)xattrop(targets, report, {});
 }
 

@@ -158,6 +158,7 @@ class HeldLock : public SharedLock {
   bool had_pending_ = false;  // the changelogs had blame when this lock first read them
   bool has_found_doubt_ = false;
   bool has_changes_ = false;
+  bool has_unindexed_name_ = false;  // no child has added it to the index of changed names
   bool is_in_doubt_ = false;
   bool is_unsynced_ = false;
 };

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -141,6 +142,25 @@ void list_while_heal_fails(SimGroup& group) {
 
 TEST_F(InterruptedChange, AClientBacksOffFromAHealThatCannotFinish) {
   REQUIRE_BRICKS(simulate(1, {.has_arbiter = true}, list_while_heal_fails));
+}
+
+/// The brick that has the new name can record nothing, and the other has dropped out of the lock.
+void create_on_full_bricks(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  fail_on(*graph, 0, "xattrop", Errno::nospc);
+  fail_on(*graph, 1, "create", Errno::nospc);
+  EXPECT_FALSE(client.create(client.root(), "f"));
+  graph->stop();
+  heal_all(group);
+  EXPECT_EQ(std::filesystem::exists(group.path(0) + "/f"),
+            std::filesystem::exists(group.path(1) + "/f"));
+}
+
+TEST_F(InterruptedChange, HealFindsANameThatNoBrickCouldIndex) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 2, .options = {{"granular-entry-heal", "on"}}},
+                          create_on_full_bricks));
 }
 
 TEST_F(InterruptedChange, OnlyTheRefusalOfAQuorumReachesTheApplication) {
