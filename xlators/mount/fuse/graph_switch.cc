@@ -50,8 +50,9 @@ Result<Void> Bridge::switch_to(Graph& next) {
   if (pause_.is_handed_over())
     return fail(Errno::canceled, "fuse", "another process has taken the mount over");
   recorder_.follow_options(next);
-  constexpr Nanos write_back_max = std::chrono::minutes(2);  // a lock delegation waits as long
-  mapped_writes_.complete(lane_.now() + write_back_max);
+  constexpr Nanos write_back_max = std::chrono::minutes(2);
+  // catch_up() returns the lock delegations, which wait for their write-backs without a limit.
+  mapped_writes_.complete(lane_.now() + write_back_max, never);
   switching_ = true;
   for (WaitingLock& waiting : waiting_locks_) {
     waiting.moved = true;

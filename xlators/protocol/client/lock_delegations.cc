@@ -18,6 +18,9 @@ namespace {
 
 /// Each lock takes one request when the delegation is returned.
 constexpr std::size_t delegated_locks_max = 64;
+/// How long the client's own lock requests wait for the write-back of a mapping. Without a limit
+/// they could deadlock, because a write waits while a set restores its locks after a reconnect.
+constexpr Nanos write_back_wait = std::chrono::minutes(2);
 
 std::size_t count_locks(const std::vector<RemoteFdPtr>& fds) {
   std::size_t count = 0;
@@ -67,6 +70,7 @@ struct LockDelegations::LockDelegation {
   bool outlives_connection = false;  ///< The request had lock_keys::keep.
   bool is_recalled = false;
   bool awaits_mapped_writes = false;
+  bool is_write_back_overdue = false;
   Nanos requested_at{0}, requested_on_wall{0}, granted_at{0};
   std::optional<std::int64_t> receipt;
   Condition changed;
@@ -118,6 +122,16 @@ std::optional<Result<typename F::Reply>> LockDelegations::answer_or_return(const
     if (held->may_grant(client_.lane()) && fd && fd->number != glfs4::no_fd &&
         !call.lk_owner.is_null())
       if (auto reply = answer(*held, call, op)) return reply;
+    if (held->is_write_back_overdue) {
+      // The brick will get only the locks that are left, so a release needs no request.
+      if constexpr (std::same_as<F, Flush>) {
+        return Flush::Reply{};
+      } else {
+        if (fd && op.cmd != LockCmd::getlk && op.flock.type == Flock::unlock)
+          if (auto reply = answer(*held, call, op)) return reply;
+        return client_.raise(Errno::notconn, "the kernel is still writing the file's mapped pages");
+      }
+    }
     if (held->state == LockDelegation::State::held) held->recall();
     held->changed.wait();
   }
@@ -246,19 +260,23 @@ void LockDelegations::hold_until_due(const LockDelegationPtr& held) {
   if (held->fd->is_closed) client_.release(*held->fd);
 }
 
-/// The locks that the client has granted may have guarded changes that only the kernel has. Their
-/// writes may in turn wait for a lock request on this file, so the wait has a limit. Suspends.
+/// The locks that the client has granted may have guarded changes that only the kernel has, so no
+/// other client may get a lock before these are written. Suspends.
 void LockDelegations::await_mapped_writes(LockDelegation& held) {
-  constexpr Nanos timeout = std::chrono::minutes(2);
   client_.graph().notify_top(
       client_, InodelkContention{.gfid = held.fd->gfid,
                                  .domain = std::string(mapped_writes::return_domain)});
   const auto is_over = [&] { return !held.awaits_mapped_writes || !held.connection->is_open(); };
-  if (held.changed.wait_until(is_over, client_.lane().now() + timeout) == Wake::timed_out)
-    client_.log_.warning(
-        "the kernel has not written the pages of <gfid:{}> in time; the next holder of its lock "
-        "may miss changes in a shared mapping",
-        held.fd->gfid.text());
+  if (held.changed.wait_until(is_over, client_.lane().now() + write_back_wait) != Wake::timed_out)
+    return;
+  client_.log_.warning(
+      "the kernel is still writing the pages of <gfid:{}>; until it has finished, this client's "
+      "requests for locks on the file fail, and those of other clients wait",
+      held.fd->gfid.text());
+  held.is_write_back_overdue = true;
+  held.changed.notify_all();
+  held.changed.wait_until(is_over);
+  held.is_write_back_overdue = false;
 }
 
 Ipc::Reply LockDelegations::hold_for_mapped_writes(const Ipc& op) {

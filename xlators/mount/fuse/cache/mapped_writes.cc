@@ -82,14 +82,14 @@ void MappedWrites::start_deferred(Node& node) {
   GraphUse* const use = bridge_.graph_.get();
   tell_connections(*use->graph, mapped_writes::hold_ipc, node.inode->gfid());
   ++use->in_flight;
-  ++under_way_;
+  ++deferred_under_way_;
   bridge_.requests_.spawn([this, use, id = node.id, file = node.inode->gfid()] {
     bridge_.invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
     Ipc await = unwritten::request(file);
     await.xdata.set_int(unwritten::await_key, 1);
     send_to_each(*use->graph, "performance/write-behind", std::move(await));
     tell_connections(*use->graph, mapped_writes::release_ipc, file);
-    --under_way_;
+    --deferred_under_way_;
     ended_.notify_all();
     use->left();
   });
@@ -100,12 +100,13 @@ bool MappedWrites::may_wait_for(std::string_view request) const {
   return is_completing_ && is_read_or_write(request);
 }
 
-void MappedWrites::complete(Nanos deadline) {
+void MappedWrites::complete(Nanos deadline, Nanos deferred_deadline) {
   is_completing_ = true;
   bridge_.switched_.notify_all();
   bridge_.for_each_handle([this](const Handle& handle) {
     if (Node* node = bridge_.nodes_.find(handle.node)) start_deferred(*node);
   });
+  ended_.wait_until([this] { return deferred_under_way_ == 0; }, deferred_deadline);
   ended_.wait_until([this] { return under_way_ == 0; }, deadline);
   ++returns_;
   is_completing_ = false;

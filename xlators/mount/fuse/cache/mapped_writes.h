@@ -28,7 +28,8 @@ class MappedWrites {
   void delegation_ends(const Gfid& file);
   /// Completes all write-backs, which need the mount to serve requests. Must be called right before
   /// the mount stops doing so. Suspends.
-  void complete(Nanos deadline);
+  /// deferred_deadline  applies to the write-backs that hold a delegation
+  void complete(Nanos deadline, Nanos deferred_deadline);
   /// Whether complete() may be waiting for this request of the kernel, which must not be held back.
   bool may_wait_for(std::string_view request) const;
 
@@ -38,7 +39,7 @@ class MappedWrites {
 
   Bridge& bridge_;
   std::uint64_t returns_ = 0;  ///< Grows when a delegation of any file ends.
-  std::size_t under_way_ = 0;
+  std::size_t under_way_ = 0, deferred_under_way_ = 0;
   bool is_completing_ = false;
   Condition ended_;
 };

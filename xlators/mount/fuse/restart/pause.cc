@@ -45,7 +45,8 @@ Result<Void> Pause::begin(int directory) {
     bridge_.graph_change_.unlock();
     return std::unexpected(synced.error());
   }
-  bridge_.mapped_writes_.complete(bridge_.lane_.now() + pause_timeout);
+  const Nanos written_by = bridge_.lane_.now() + pause_timeout;
+  bridge_.mapped_writes_.complete(written_by, written_by);
   state_ = State::paused;
   bridge_.stop_reading();
   Result<Void> saved = stop_and_save(directory);

@@ -5,6 +5,7 @@
 
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
+#include "protocol/mount/mapped_writes.h"
 #include "tests/unit/xlators/features/locks/locked_volume.h"
 
 namespace ashlar::delegation_test {
@@ -96,6 +97,37 @@ TEST_P(LockDelegationTest, AnotherClientMeetsExactlyTheLocksThatAreHeld) {
     EXPECT_EQ(other.set(Flock::write, 20, 35), Errno::ok);
     EXPECT_EQ(other.set(Flock::read, 55, 1), Errno::again);
     EXPECT_EQ(one.set(Flock::read, 20, 1), Errno::again);
+  });
+}
+
+TEST_P(LockDelegationTest, TheNextHolderWaitsForTheWriteBackOfAMappingWithoutALimit) {
+  run_clients([&](App& a, App& b) {
+    Locker one(a, 1), other(b, 2);
+    const Gfid file = a.stat("f").gfid;
+    const auto tell_connections = [&](std::uint32_t request) {
+      Call call;
+      Ipc op{.op = request};
+      op.xdata.set_gfid(mapped_writes::file_key, file);
+      for (const auto& xlator : a.graph().xlators())
+        EXPECT_TRUE(xlator->type() != "protocol/client" || xlator->fop(call, op));
+    };
+    get_delegation(one);
+    EXPECT_EQ(one.set(Flock::write, 0, 1), Errno::ok);
+    tell_connections(mapped_writes::hold_ipc);
+    bool is_written = false;
+    together(
+        [&] {
+          EXPECT_EQ(other.wait_for(Flock::write), Errno::ok);
+          EXPECT_TRUE(is_written);
+        },
+        [&] {
+          // The write-back may depend on the client's own requests, so these must end.
+          EXPECT_EQ(one.set(Flock::unlock), Errno::ok);
+          EXPECT_EQ(one.set(Flock::write), Errno::notconn);
+          this_fiber::sleep_for(10s);
+          is_written = true;
+          tell_connections(mapped_writes::release_ipc);
+        });
   });
 }
 
