@@ -43,6 +43,9 @@ inline constexpr KeyName limit_key{"ashlar.delegation.limit"};
 /// In an ACQUIRE: it is for this subdirectory, which the client is about to create.
 inline constexpr KeyName new_gfid_key{"ashlar.delegation.new-gfid"};
 inline constexpr KeyName new_name_key{"ashlar.delegation.new-name"};
+/// In an ACQUIRE: the client wants a *claim*, which is a write delegation of only the object with
+/// this gfid. It is granted even if the object needs heal or is absent, and refused with EAGAIN.
+inline constexpr KeyName claim_key{"ashlar.delegation.claim"};
 
 /// In a LOOKUP or READDIRP: asks for all xattrs for which is_cached_xattr() holds. The brick
 /// repeats the key for each object whose xattrs it has returned.

@@ -36,6 +36,11 @@ namespace ashlar::delegation {
 /// The client's cache accounts for this change. A client's other changes, such as heal, recall its
 /// own delegations.
 inline constexpr std::uint32_t tracked_flag = 1U << 29;
+/// A logged write or change of attributes, which the brick refuses with ENOTCONN if it has revoked
+/// a write delegation that the client has not returned yet.
+inline constexpr std::uint32_t delegated_flag = 1U << 21;
+/// The same, but the brick refuses it unless the client has claimed the object.
+inline constexpr std::uint32_t claimed_flag = 1U << 22;
 
 }  // namespace ashlar::delegation
 

@@ -62,6 +62,8 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     return op.op == renew_op && call.client ? renew(call, op.xdata) : next(call, op);
   }
   Result<Lease::Reply> fop(Call& call, Lease& op) override {
+    if (const auto object = op.xdata.get_gfid(claim_key); object && call.client)
+      return claim(call, op.xdata, *object);
     return op.xdata.contains(id_key) && op.loc.inode ? acquire(call, op) : every(call, op);
   }
   Result<Mkdir::Reply> fop(Call& call, Mkdir& op) override;
@@ -78,6 +80,10 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     std::optional<Table::Request> request;
     if (changes || DomainLock<F>) request.emplace(table_, sender, touched);
     if (changes || table_.has_write_delegations()) TRY_VOID(admit(sender, touched, changes));
+    if (request) request->set_admitted();
+    if constexpr (AnyOf<F, Write, Setattr, Fsetattr>)
+      if (const Inode* object = target_inode(op); object && is_unprotected(call, sender, *object))
+        return raise(Errno::notconn, "the write delegation has been revoked");
     // The connection has ended during the wait, and other clients may have seen the old state
     // since.
     if (changes && call.deadline <= lane().now()) return raise(Errno::intr);
@@ -132,11 +138,13 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   void recall_from_sender(HolderId sender, const Touched& touched);
   void recall_by_name(HolderId sender, const Loc& name);
   Result<Void> check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender);
+  bool is_unprotected(const Call& call, HolderId sender, const Inode& object);
   void watch_space();
   template <class F>
   Result<typename F::Reply> pass(Call& call, F& op, HolderId sender);
 
   Result<Ipc::Reply> renew(const Call& call, const Dict& request);
+  Result<Lease::Reply> claim(const Call& call, const Dict& request, const Gfid& object);
   bool wants_report(const Call& call, const Lease& op) const;
   /// report  if not null, the delegation is granted even if objects need heal
   Result<Lease::Reply> acquire(const Call& call, const Lease& op, GrantReport* report = nullptr);
@@ -221,6 +229,14 @@ Result<Void> BrickDelegations::check_expected(Call& call, const Loc& name, const
   TRY(const Lookup::Reply found, next(call, look));
   if (found.stat.gfid == *expected) return Void{};
   return raise(Errno::stale, "the name leads to another file");
+}
+
+/// Whether this is a logged change that another client may have overtaken.
+bool BrickDelegations::is_unprotected(const Call& call, HolderId sender, const Inode& object) {
+  if (call.time_flags & claimed_flag) return !table_.has_claim(sender, object_key(object.gfid()));
+  if ((call.time_flags & delegated_flag) == 0) return false;
+  const Holder* holder = table_.find(sender);
+  return !holder || !holder->revoked_writes.empty();
 }
 
 void BrickDelegations::watch_space() {
@@ -312,6 +328,21 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
   if (!holder.recalled.empty())
     reply.xdata.set_bytes(ids_key, encode_ids({holder.recalled.begin(), holder.recalled.end()}));
   return reply;
+}
+
+/// Another client with a lock may be halfway through a change, which the claim would interrupt.
+/// The sender returns a claim even after a refusal.
+Result<Lease::Reply> BrickDelegations::claim(const Call& call, const Dict& request,
+                                             const Gfid& object) {
+  if (call.deadline <= lane().now()) return raise(Errno::intr);  // the connection has ended
+  const HolderId sender = identify(call);
+  Holder& holder = table_.add_holder(sender);
+  if (!holder.client) holder.client = call.client;
+  const auto id = static_cast<Id>(request.get_int(id_key).value_or(0));
+  if (!request.contains(write_key) || !table_.claim(holder, id, object_key(object)) ||
+      inspector_.is_locked_by_another(object, sender))
+    return raise(Errno::again, "another client uses the object");
+  return Lease::Reply{};
 }
 
 /// A write delegation needs bricks that agree, and a new directory has nothing to report.

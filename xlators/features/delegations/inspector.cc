@@ -105,6 +105,13 @@ Result<bool> Inspector::is_locked(Call& call, const Gfid& gfid) {
   return false;
 }
 
+bool Inspector::is_locked_by_another(const Gfid& gfid, HolderId sender) {
+  const Lockers* lockers = lockers_of(gfid);
+  Call call;
+  // No client can change an object that the brick cannot look up.
+  return lockers && !lockers->is_only(sender) && is_locked(call, gfid).value_or(false);
+}
+
 void Inspector::forget_earlier_lockers(const InodePtr& inode, HolderId sender) {
   const Lockers* lockers = inode->slots().get<Lockers>(self_.index());
   Call call;

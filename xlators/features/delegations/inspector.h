@@ -39,6 +39,8 @@ class Inspector {
                            std::size_t limit, bool accepts_heal);
   /// Whether another client has asked for a lock on one of the objects since inspect() began.
   bool was_locked_meanwhile(const Findings& findings, HolderId sender) const;
+  /// Whether another client may hold an inode lock or an entry lock on the object. May suspend.
+  bool is_locked_by_another(const Gfid& gfid, HolderId sender);
   /// Whether the brick has room for what clients may log until they learn of a recall. Suspends.
   bool has_room();
 

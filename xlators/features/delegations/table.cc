@@ -244,8 +244,31 @@ void Table::cover_entry(HolderId holder, const Gfid& directory, const Gfid& obje
   });
 }
 
+bool Table::claim(Holder& holder, Id id, Key object) {
+  Touched touched;
+  touched.add(object);
+  if (recall_others(holder.id, touched, true) > lane_.now()) return false;
+  for (const Request* request = requests_; request; request = request->next_)
+    if (request->is_admitted_ && request->sender_ != holder.id &&
+        request->touched_.contains(object))
+      return false;
+  Delegation* delegation = holder.delegations.contains(id) ? nullptr : add(holder, id);
+  if (!delegation) return false;
+  delegation->is_write = delegation->is_claim = true;
+  ++write_count_;
+  extend(*delegation, {object});
+  return true;
+}
+
+bool Table::has_claim(HolderId holder, Key object) const {
+  return std::ranges::any_of(covering(object), [&](const CoveragePtr& coverage) {
+    return std::ranges::any_of(members_of(*coverage, holder), &Delegation::is_claim);
+  });
+}
+
 void Table::remove(Holder& holder, Id id) {
   holder.recalled.erase(id);
+  holder.revoked_writes.erase(id);
   if (const auto found = holder.delegations.find(id); found != holder.delegations.end())
     erase(found->second);
 }
@@ -256,7 +279,9 @@ void Table::erase(Delegation& delegation) {
   if (delegation.is_write) --write_count_;
   std::erase(outdated_, &delegation);
   const Id id = delegation.id;
-  delegation.holder->delegations.erase(id);
+  Holder& holder = *delegation.holder;
+  if (delegation.is_write && holder.recalled.contains(id)) holder.revoked_writes.insert(id);
+  holder.delegations.erase(id);
   ended_.notify_all();
 }
 

@@ -39,6 +39,7 @@ struct Delegation {
   Holder* holder = nullptr;
   Id id = 0;
   bool is_write = false;
+  bool is_claim = false;  ///< See claim_key.
   Key directory = 0;
   Key parent_listing = 0;  ///< Covered by write delegations only.
   /// Null while it covers nothing.
@@ -56,6 +57,7 @@ struct Holder {
   std::map<Id, Delegation> delegations;
   /// Every RENEW reports these until the client returns them. Revoked ones are only here.
   std::set<Id> recalled;
+  std::set<Id> revoked_writes;  ///< The write delegations among these that have ended.
 };
 
 /// Does not suspend, except in wait_for_others().
@@ -70,11 +72,15 @@ class Table {
     Request(const Request&) = delete;
     Request& operator=(const Request&) = delete;
 
+    /// It no longer waits for delegations.
+    void set_admitted() { is_admitted_ = true; }
+
    private:
     friend class Table;
     Table& table_;
     const HolderId sender_;
     const Touched& touched_;
+    bool is_admitted_ = false;
     Request* previous_ = nullptr;
     Request* next_;
   };
@@ -104,6 +110,10 @@ class Table {
   /// The holder gives the object a name in the directory, so its delegations of that directory
   /// must cover the object.
   void cover_entry(HolderId holder, const Gfid& directory, const Gfid& object);
+  /// Grants a claim, unless another client has an admitted request or a delegation that concerns
+  /// the object. Such delegations are recalled.
+  bool claim(Holder& holder, Id id, Key object);
+  bool has_claim(HolderId holder, Key object) const;
   /// The holder has returned the delegation, or was refused it.
   void remove(Holder& holder, Id id);
 

@@ -16,8 +16,12 @@ constexpr std::size_t running_max = 64;
 constexpr std::size_t records_max = 1024, bytes_max = 16 << 20;
 constexpr Nanos open_time = std::chrono::milliseconds(100);
 constexpr Nanos reconnect_timeout = std::chrono::seconds(60);
+/// It ends before a brick that gets none of the retries revokes a recalled delegation.
+constexpr std::chrono::seconds space_timeout{40};
 constexpr Nanos retry_interval = std::chrono::milliseconds(500);
 constexpr int io_retries_max = 10;
+
+bool is_lack_of_space(Errno code) { return code == Errno::nospc || code == Errno::dquot; }
 
 }  // namespace
 
@@ -46,11 +50,14 @@ bool ChangeLog::depends_on(const Entry& later, const Entry& failed) {
 }
 
 void ChangeLog::wait_for_room() {
-  finished_.wait_until([&] { return entries_.size() < records_max && bytes_ < bytes_max; });
+  finished_.wait_until(
+      [&] { return lacks_space() || (entries_.size() < records_max && bytes_ < bytes_max); });
 }
 
 void ChangeLog::append(Record record) {
   invariant(!successor_.has_taken_over(), "a graph that shares its delegations logs no change");
+  invariant(!lacks_space(), "no change is logged while an earlier one waits for space");
+  record.logged_at = self_.lane().now();
   record.call.deadline = never;
   record.call.time_flags |= tracked_flag;
   Entry entry{.record = std::move(record), .position = ++last_};
@@ -150,31 +157,39 @@ void ChangeLog::start_ready() {
   }
 }
 
-/// All records share one timeout, so that a volume that stays down does not cost it once for each.
-/// EIO can mean that heal has not yet caught up with a failure, so it is retried a few times too.
-Result<Void> ChangeLog::replay_until_connected(const Entry& entry) {
-  const Record& record = entry.record;
+/// A record outlasts the failures that can pass. All records share the timeouts, so that a volume
+/// that stays down or full does not cost one for each. EIO can mean that heal has not yet caught up
+/// with a failure, so it is retried a few times too.
+Result<Void> ChangeLog::replay_with_retries(const Entry& entry) {
   int io_retries = io_retries_max;
-  // The bricks themselves evaluate the conditions of all other records.
-  bool is_late = entry.position <= last_late_ && std::holds_alternative<Setattr>(record.op);
-  for (;; is_late = true) {
+  const auto is_in_time = [this](Nanos& since, Nanos timeout) {
+    since = std::min(since, self_.lane().now());
+    return self_.lane().now() - since < timeout;
+  };
+  for (Attempt attempt{.leases = *leases_};; attempt.is_repeated = true) {
+    attempt.is_late |= entry.position <= last_late_;
     const bool is_forwarded = successor_.has_taken_over();
     Result<Void> outcome =
-        is_forwarded ? successor_.replay(record) : replay(self_, record, is_late);
+        is_forwarded ? successor_.replay(entry.record) : replay(self_, entry.record, attempt);
     if (!outcome && !is_forwarded && successor_.take_over()) continue;
-    if (!outcome && outcome.error() == Errno::io && io_retries-- > 0) {
-      if (this_fiber::sleep_for(retry_interval) == Wake::canceled) return outcome;
-      continue;
-    }
-    if (outcome || outcome.error() != Errno::notconn) {
+    const Errno code = outcome ? Errno::ok : outcome.error().code;
+    bool may_pass = false;
+    if (code == Errno::notconn) {
+      attempt.is_late = true;
+      may_pass = is_in_time(disconnected_at_, reconnect_timeout);
+    } else if (is_lack_of_space(code)) {
+      reached("delegations: a logged change waits for space");
+      if (!lacks_space())
+        log_.warning("acknowledged changes are lost unless space is freed within {} s: {}",
+                     space_timeout.count(), describe(outcome.error()));
+      may_pass = is_in_time(full_since_, space_timeout);
+      finished_.notify_all();
+    } else if (code == Errno::io && io_retries-- > 0) {
+      may_pass = true;
+    } else {
       disconnected_at_ = never;
-      return outcome;
     }
-    const Nanos now = self_.lane().now();
-    disconnected_at_ = std::min(disconnected_at_, now);
-    if (now - disconnected_at_ >= reconnect_timeout ||
-        this_fiber::sleep_for(retry_interval) == Wake::canceled)
-      return outcome;
+    if (!may_pass || this_fiber::sleep_for(retry_interval) == Wake::canceled) return outcome;
   }
 }
 
@@ -182,7 +197,7 @@ void ChangeLog::run(Entries::iterator entry) {
   Result<Void> outcome = Void{};
   const auto send = [&] {
     if (entry->canceled_by == Errno::ok) {
-      outcome = replay_until_connected(*entry);
+      outcome = replay_with_retries(*entry);
       return;
     }
     reached("delegations: a logged change is dropped because an earlier one has failed");
@@ -201,13 +216,24 @@ void ChangeLog::run(Entries::iterator entry) {
   bytes_ -= entry->record.data.size();
   entries_.erase(entry);
   --running_;
-  if (entries_.empty()) disconnected_at_ = never;
+  if (entries_.empty()) disconnected_at_ = full_since_ = never;
   start_ready();
   finished_.notify_all();
 }
 
 Result<Void> ChangeLog::drain(Position last) {
-  const auto is_drained = [&] { return entries_.empty() || entries_.front().position > last; };
+  return drain_until(last, [] { return false; });
+}
+
+Result<Void> ChangeLog::drain_for_removal(const Touched& touched) {
+  TRY_VOID(drain_until(end(), [this] { return lacks_space(); }));
+  return lacks_space() ? wait_for(touched) : Void{};
+}
+
+Result<Void> ChangeLog::drain_until(Position last, const std::function<bool()>& may_stop) {
+  const auto is_drained = [&] {
+    return entries_.empty() || entries_.front().position > last || may_stop();
+  };
   if (is_drained()) return Void{};
   for (Entry& entry : entries_)
     if (entry.position <= last && entry.closes_at != Nanos::min())
@@ -232,11 +258,12 @@ void ChangeLog::report(const Record& record, const Error& error) {
              record.fop_name(), describe(record.loc()), describe(error));
   ++failures_;
   // Other errors would make no sense to the caller of fsync.
-  any_error_ = error == Errno::nospc || error == Errno::dquot ? error.code : Errno::io;
+  const Errno code = is_lack_of_space(error.code) ? error.code : Errno::io;
+  if (any_error_ == Errno::ok) any_error_ = code;  // later failures are often its consequences
   has_lost_errors_ |= errors_.size() >= errors_max;
   if (!has_lost_errors_) {
-    errors_[record.object] = any_error_;
-    if (record.loc().parent) errors_[record.loc().pargfid()] = any_error_;
+    errors_.try_emplace(record.object, code);
+    if (record.loc().parent) errors_.try_emplace(record.loc().pargfid(), code);
   }
   hooks_.failed();
 }

@@ -34,10 +34,16 @@ class ChangeLog {
         log_(self.name()),
         activity_(activity),
         successor_(successor) {}
-  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
+  void attach(Leases& leases, Hooks hooks) {
+    leases_ = &leases;
+    hooks_ = std::move(hooks);
+  }
 
-  /// Suspends while the log is full.
+  /// Suspends while the log is full, unless it lacks_space().
   void wait_for_room();
+  /// Whether a full disk has refused a record since the log was last empty. No change may be logged
+  /// then.
+  bool lacks_space() const { return full_since_ != never; }
   void append(Record record);
   /// Null unless the file's record is open.
   Record* open_record(const Gfid& file);
@@ -64,6 +70,8 @@ class ChangeLog {
     touched.add(object_key(object));
     return wait_for(touched);
   }
+  /// Drains the log. While it lacks_space(), this is wait_for(), so that a removal can make room.
+  Result<Void> drain_for_removal(const Touched& touched);
 
   /// Reports, once, a failed record of this object. A directory reports any failed record.
   Result<Void> take_error(const Inode& object);
@@ -101,7 +109,8 @@ class ChangeLog {
   void close_record(const Gfid& file);
   void start_ready();
   void run(Entries::iterator entry);
-  Result<Void> replay_until_connected(const Entry& entry);
+  Result<Void> replay_with_retries(const Entry& entry);
+  Result<Void> drain_until(Position last, const std::function<bool()>& may_stop);
   void report(const Record& record, const Error& error);
   void tick();
 
@@ -110,6 +119,7 @@ class ChangeLog {
   const Log log_;
   Activity& activity_;
   Successor& successor_;
+  Leases* leases_ = nullptr;
   Hooks hooks_;
   Entries entries_;
   std::unordered_map<Gfid, Entry*, GfidHash> open_;
@@ -118,7 +128,7 @@ class ChangeLog {
   Position last_late_ = 0;  ///< The records up to here have lost their lease.
   std::size_t running_ = 0, bytes_ = 0;
   bool has_timer_ = false;
-  Nanos disconnected_at_ = never;
+  Nanos disconnected_at_ = never, full_since_ = never;
   Condition finished_;
   std::unordered_map<Gfid, Errno, GfidHash> errors_;
   Errno any_error_ = Errno::ok;  ///< For the next sync of a directory.

@@ -116,7 +116,10 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
       return directories_.leases().set_spare_bricks(first_options_.spare_bricks);
     return raise(Errno::inval, "name the cluster translator and then every brick as subvolumes");
   }
-  void set_successor(Xlator* next) override { successor_.set(next); }
+  void set_successor(Xlator* next) override {
+    auto* const same = dynamic_cast<ClientDelegations*>(next);
+    successor_.set(same, same ? &same->directories_.leases() : nullptr);
+  }
   void catch_up() override {
     const Shield shield;
     (void)changes_.drain(changes_.end());  // it fails only if it is canceled
@@ -323,8 +326,12 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
         op.loc.inode = inodes().intern(gfid, cache_.object(gfid)->type);
     OwnChange change(cache_, directories_, call, op);
     call.time_flags |= tracked_flag;
-    TRY_VOID(changes_.drain(changes_.end()));
-    if constexpr (std::same_as<F, Unlink>) opens_.open_files_in(op.loc.pargfid());
+    if constexpr (std::same_as<F, Unlink>) {
+      TRY_VOID(changes_.drain_for_removal(touched_by(op)));
+      opens_.open_files_in(op.loc.pargfid());
+    } else {
+      TRY_VOID(changes_.drain(changes_.end()));
+    }
     if constexpr (std::same_as<F, Rename>) {
       // A file that may lack its data must not replace another.
       if (op.to.inode && op.from.inode && !op.from.inode->is_dir())

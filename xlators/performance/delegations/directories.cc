@@ -37,9 +37,9 @@ Directories::Directories(Xlator& self, Nursery& nursery, Cache& cache, Fetcher& 
                      changes_.record_lost_lease();
                      drop_all();
                    }}) {
-  changes_.set_hooks({.busy = [this] { leases_.keep_alive(); },
-                      .idle = [this] { forget_predicted_sizes(); },
-                      .failed = [this] { drop_all(); }});
+  changes_.attach(leases_, {.busy = [this] { leases_.keep_alive(); },
+                            .idle = [this] { forget_predicted_sizes(); },
+                            .failed = [this] { drop_all(); }});
 }
 
 /// The size of a directory depends on the bricks' file system.

@@ -19,6 +19,7 @@ using std::chrono::seconds;
 constexpr Nanos client_lease_time = lease_time - milliseconds(200);
 /// A brick that does not answer must not hold up fops that do not need it.
 constexpr Nanos renewal_wait = milliseconds(250);
+constexpr Nanos acquire_timeout = seconds(30);
 constexpr std::size_t returned_max = 1024;
 
 }  // namespace
@@ -130,7 +131,8 @@ void Leases::renew(Brick& brick) {
   const std::vector<Id> recalled = ids_in(reply->xdata);
   brick.has_recalls = !recalled.empty();
   for (const Id id : recalled)
-    if (!hooks_.recalled(id, has_asked || brick.has_asked)) brick.returned.push_back(id);
+    if (!claims_.contains(id) && !hooks_.recalled(id, has_asked || brick.has_asked))
+      brick.returned.push_back(id);
   brick.must_renew |= brick.has_recalls && !brick.returned.empty();
   if (generation != brick.generation) return;
   brick.accepts_attached = reply->xdata.contains(attached::accepted_key);
@@ -148,7 +150,7 @@ bool Leases::acquire(const Lease& request) {
   if (!have_all_bricks()) return false;
   record_request(static_cast<Id>(request.xdata.get_int(id_key).value_or(0)));
   const std::vector<bool> grants = parallel(bricks_, [&](const Brick& brick) {
-    Call call{.deadline = lane_.now() + seconds(30)};
+    Call call{.deadline = lane_.now() + acquire_timeout};
     Lease copy = request;
     const Result<Lease::Reply> reply = brick.xlator->fop(call, copy);
     return reply && reply->xdata.contains(granted_key);
@@ -186,6 +188,31 @@ void Leases::record_decision(std::size_t brick, const Dict& decision) {
     found->second.granted.insert(brick);
   else
     found->second.is_refused = true;
+}
+
+Result<Void> Leases::with_claim(const Gfid& object, const std::function<Result<Void>()>& work) {
+  const Id id = ++last_claim_;
+  claims_.insert(id);
+  const std::vector<Result<Void>> grants =
+      parallel(bricks_, [&](const Brick& brick) -> Result<Void> {
+        if (!brick.is_up) return Void{};
+        Call call{.deadline = lane_.now() + acquire_timeout, .locks_since = lane_.now()};
+        Lease request{.loc = Loc::of(brick.xlator->inodes().root())};
+        request.xdata.set_uint(id_key, id);
+        request.xdata.set_int(write_key, 1);
+        request.xdata.set_gfid(claim_key, object);
+        request.xdata.set_uint(limit_key, 0);  // a brick of an earlier release then grants nothing
+        const Result<Lease::Reply> reply = brick.xlator->fop(call, request);
+        if (reply || !brick.is_up) return Void{};
+        return fail(Errno::notconn, brick.xlator->name(),
+                    "cannot keep other clients from the object: " + describe(reply.error()));
+      });
+  const auto refusal = std::ranges::find_if(grants, [](const auto& grant) { return !grant; });
+  Result<Void> outcome = refusal == grants.end() ? work() : *refusal;
+  claims_.erase(id);
+  for (Brick& brick : bricks_) brick.has_recalls = true;  // so that it is returned at once
+  give_back(id);
+  return outcome;
 }
 
 void Leases::give_back(Id id) {

@@ -62,6 +62,10 @@ class Leases {
   bool acquire_attached(Id id, const std::function<void()>& send);
   /// Whether a brick has refused the ACQUIRE that acquire_attached() is sending.
   bool is_refused(Id id) const;
+  /// Runs `work` while every connected brick keeps other clients from the object (claim_key).
+  /// Suspends; cost  1 round trip more than `work`
+  /// errors  notconn: a brick has refused the claim · those of `work`
+  Result<Void> with_claim(const Gfid& object, const std::function<Result<Void>()>& work);
   /// Returns a delegation: at once to bricks that wait for one, and otherwise with the next RENEW.
   void give_back(Id id);
   /// Has the bricks admit the fops of `next` under this graph's delegations, which keep other
@@ -108,6 +112,8 @@ class Leases {
   BrickSets sets_;
   bool has_enough_bricks_ = false;
   std::map<Id, Decisions> decisions_;
+  std::set<Id> claims_;          ///< These stay in force after a recall, until their work is done.
+  Id last_claim_ = Id{1} << 62;  ///< Beyond the ids of directories.
   Nanos valid_until_ = Nanos::min();  ///< The earliest end of a lease.
   Nanos wall_offset_{0};
   bool has_ended_ = false;

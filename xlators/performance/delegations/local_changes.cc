@@ -51,7 +51,7 @@ bool LocalChanges::prepare(const Gfid& directory, const Gfid& object) {
   if (const Directory* held = cache_.directory(directory); !held || !held->is_write) return false;
   fetcher_.fetch_attributes(object);
   log_.wait_for_room();
-  return !this_fiber::stopping() && directories_.leases().use();
+  return !this_fiber::stopping() && directories_.leases().use() && !log_.lacks_space();
 }
 
 bool LocalChanges::is_writable(const Gfid& directory) {
@@ -125,7 +125,7 @@ std::optional<EntryReply> LocalChanges::add_entry(const Call& call, const F& op,
   cache_.set_stat(object, stat);
   Cache::set_no_xattrs(object, parent);
   object.has_stored_times = true;
-  Record record{.call = call, .op = op, .object = gfid};
+  Record record{.call = call, .op = op, .object = gfid, .before = stat};
   if constexpr (std::same_as<F, Mkdir>) record.acquire = directories_.hold_logged(gfid);
   if constexpr (std::same_as<F, Symlink>) cache_.set_content(object, gfid, op.linkname);
   log_.append(std::move(record));
@@ -248,7 +248,11 @@ LocalChanges::Answer<Setattr> LocalChanges::apply(const Call& call, const Setatt
   } else {
     Setattr change{.loc = Loc::of(op.loc.inode), .stbuf = op.stbuf, .valid = op.valid};
     directories_.add_agreement(gfid, change.xdata);
-    log_.append({.call = call, .op = change, .object = gfid, .attributes = object->stat});
+    log_.append({.call = call,
+                 .op = change,
+                 .object = gfid,
+                 .before = reply.prestat,
+                 .attributes = object->stat});
   }
   return reply;
 }
@@ -261,7 +265,7 @@ LocalChanges::Answer<Write> LocalChanges::apply(const Call& call, const Write& o
       (op.fd->flags() & O_ACCMODE) == O_RDONLY || op.data.empty())
     return {};
   log_.wait_for_room();
-  if (!directories_.leases().use()) return {};
+  if (!directories_.leases().use() || log_.lacks_space()) return {};
   Record* record = log_.open_record(gfid);
   Object* file = cache_.stable_object(gfid);
   if (!record || !file || !is_writable(file->parent)) return {};

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/reached.h"
+#include "leases.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/names/replace_condition.h"
@@ -30,22 +31,72 @@ Result<std::optional<Iatt>> find_object(Xlator& self, const Record& record, cons
   return found && found->gfid == record.object ? std::optional(*found) : std::nullopt;
 }
 
-/// The bricks take the ctime from the records, so a later one comes from another client.
-Result<Void> check_unchanged(const Xlator& self, const Record& record, const Iatt& stored) {
-  if (stored.ctime <= std::max(record.call.time, record.attributes.ctime)) return Void{};
+std::unexpected<Error> overtaken(const Xlator& self) {
   reached("delegations: another client has overtaken a logged change");
   return fail(Errno::stale, self.name(), "another client has changed the object meanwhile");
 }
 
+/// The bricks take the ctime from the records, so a later one comes from another client. Only this
+/// shows a change that has left the expected values. An earlier ctime proves nothing.
+bool has_later_stamp(const Record& record, const Iatt& stored) {
+  return stored.ctime > std::max(record.call.time, record.attributes.ctime);
+}
+
+/// Whether each attribute in `valid` has its value from before the record, or one from the record.
+bool has_expected_attributes(const Record& record, const Iatt& stored, std::uint32_t valid) {
+  const auto is_expected = [&](std::uint32_t bit, auto field) {
+    return (valid & bit) == 0 || stored.*field == record.before.*field ||
+           stored.*field == record.attributes.*field;
+  };
+  const bool has_own_write = !record.data.empty() && stored.mtime == record.written_at;
+  return is_expected(setattr_valid::mode, &Iatt::mode) &&
+         is_expected(setattr_valid::uid, &Iatt::uid) &&
+         is_expected(setattr_valid::gid, &Iatt::gid) &&
+         is_expected(setattr_valid::atime, &Iatt::atime) &&
+         (is_expected(setattr_valid::mtime, &Iatt::mtime) || has_own_write);
+}
+
+/// Fails if the record would overwrite anything that another client has stored. Suspends.
+Result<Void> check_unchanged(Xlator& self, const Record& record, const InodePtr& object) {
+  const auto* setattr = std::get_if<Setattr>(&record.op);
+  TRY(const Iatt stored, stored_attributes(self, Loc::of(object)));
+  if (has_later_stamp(record, stored) ||
+      !has_expected_attributes(record, stored, setattr ? setattr->valid : record.valid))
+    return overtaken(self);
+  if (record.data.empty() || stored.size == 0) return Void{};
+  if (stored.size > record.data.size()) return overtaken(self);
+  Call call = caller_flags::for_housekeeping({});
+  Read read{.fd = Fd::anonymous(object, O_RDONLY), .size = static_cast<std::uint32_t>(stored.size)};
+  TRY(const Read::Reply content, self.next(call, read));
+  if (!record.data.starts_with(content.data.to_string())) return overtaken(self);
+  return Void{};
+}
+
+/// Runs `send`, whose fops have no condition of their own. It gets the record's call, bound to the
+/// delegation or to a claim, so that the fops fail once another client may have got ahead of them.
+Result<Void> send_exclusively(Xlator& self, const Record& record, const Attempt& attempt,
+                              const InodePtr& object,
+                              const std::function<Result<Void>(Call&)>& send) {
+  Call call = record.call;
+  call.time_flags |= attempt.is_late ? claimed_flag : delegated_flag;
+  call.locks_since = attempt.is_late ? self.lane().now() : record.logged_at;
+  if (!attempt.is_late) return send(call);
+  return attempt.leases.with_claim(record.object, [&]() -> Result<Void> {
+    reached("delegations: a late change claims its object");
+    TRY_VOID(check_unchanged(self, record, object));
+    return send(call);
+  });
+}
+
 /// The cache has checked the caller's permission for the data and the attributes.
-/// decided_at  these are not sent on a later connection
-Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd, Nanos decided_at) {
-  const std::uint32_t tracked = record.call.time_flags & tracked_flag;
+/// bound  from send_exclusively()
+Result<Void> fill_new_file(Xlator& self, const Record& record, const FdPtr& fd, const Call& bound) {
+  const std::uint32_t kept = bound.time_flags & (tracked_flag | delegated_flag | claimed_flag);
   const auto call_at = [&](FileTime time, std::uint32_t times) {
     return caller_flags::for_housekeeping({.pid = record.call.pid,
-                                           .time_flags = times | tracked,
+                                           .time_flags = times | kept,
                                            .time = time,
-                                           .locks_since = decided_at});
+                                           .locks_since = bound.locks_since});
   };
   if (!record.data.empty()) {
     Call call = call_at(record.written_at, time_flags::mtime | time_flags::ctime);
@@ -78,7 +129,7 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
   return Void{};
 }
 
-/// An interrupted rename can leave both names in a replica or disperse set.
+/// An interrupted rename can leave both names in a classic set.
 Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const Loc& old_name) {
   reached("delegations: an interrupted logged rename has left both names");
   Unlink unlink{.loc = old_name};
@@ -88,14 +139,15 @@ Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const
   return Void{};
 }
 
-Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_late) {
+Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, const Attempt& attempt) {
   Call call = record.call;
-  if (is_late) {
+  if (attempt.is_repeated) {
     TRY(const std::optional<Iatt> renamed, find_object(self, record, op.to));
     if (renamed) {
       TRY(const std::optional<Iatt> left, find_object(self, record, op.from));
-      return left ? finish_rename(self, call, record, op.from)
-                  : check_unchanged(self, record, *renamed);
+      if (left) return finish_rename(self, call, record, op.from);
+      if (attempt.is_late && has_later_stamp(record, *renamed)) return overtaken(self);
+      return Void{};
     }
   }
   op.xdata.set_gfid(expected_key, record.object);
@@ -104,29 +156,27 @@ Result<Void> replay_fop(Xlator& self, const Record& record, Rename op, bool is_l
   return Void{};
 }
 
-/// A setattr has no condition, so it must not be sent on a later connection without a new check.
-Result<Void> replay_fop(Xlator& self, const Record& record, Setattr op, bool is_late) {
-  Call call = record.call;
-  call.locks_since = self.lane().now();
-  if (is_late) {
-    TRY(const Iatt stored, stored_attributes(self, op.loc));
-    TRY_VOID(check_unchanged(self, record, stored));
-  }
-  TRY_VOID(self.next(call, op));
-  return Void{};
+Result<Void> replay_fop(Xlator& self, const Record& record, Setattr op, const Attempt& attempt) {
+  return send_exclusively(self, record, attempt, op.loc.inode, [&](Call& call) -> Result<Void> {
+    TRY_VOID(self.next(call, op));
+    return Void{};
+  });
 }
 
-Result<Void> replay_fop(Xlator& self, const Record& record, Create op, bool is_late) {
-  const Nanos decided_at = self.lane().now();
-  if (is_late) {
+Result<Void> replay_fop(Xlator& self, const Record& record, Create op, const Attempt& attempt) {
+  const auto fill = [&](const FdPtr& fd) {
+    return send_exclusively(self, record, attempt, fd->inode(), [&](const Call& call) {
+      return fill_new_file(self, record, fd, call);
+    });
+  };
+  if (attempt.is_repeated) {
     // An earlier attempt may have left an incomplete file that only the separate steps can finish.
     TRY(const std::optional<Iatt> file, find_object(self, record, op.loc));
     if (file) {
-      TRY_VOID(check_unchanged(self, record, *file));
       Call call = caller_flags::for_housekeeping({.pid = record.call.pid});
       Open open{.loc = Loc::of(self.inodes().intern(*file)), .flags = O_WRONLY};
       TRY(const Open::Reply opened, self.next(call, open));
-      return fill_new_file(self, record, opened.fd, decided_at);
+      return fill(opened.fd);
     }
   } else if (Result<Void> put = put_new_file(self, record, op);
              put || put.error() != Errno::opnotsupp) {
@@ -135,12 +185,12 @@ Result<Void> replay_fop(Xlator& self, const Record& record, Create op, bool is_l
   Call call = record.call;
   op.flags = O_WRONLY | O_CREAT | O_EXCL;
   TRY(const Create::Reply created, self.next(call, op));
-  return fill_new_file(self, record, created.fd, decided_at);
+  return fill(created.fd);
 }
 
 template <AnyOf<Mkdir, Symlink, Unlink, Rmdir> F>
-Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_late) {
-  if (is_late) {
+Result<Void> replay_fop(Xlator& self, const Record& record, F op, const Attempt& attempt) {
+  if (attempt.is_repeated) {
     TRY(const std::optional<Iatt> object, find_object(self, record, op.loc));
     if (object.has_value() == NewEntry<F>) return Void{};
   }
@@ -156,13 +206,14 @@ Result<Void> replay_fop(Xlator& self, const Record& record, F op, bool is_late) 
 void Record::rename_new_file(const Iatt& stat, const std::string& name, FileTime time) {
   std::get<Create>(op).loc.name = name;
   call.time = std::max(call.time, time);
+  before.atime = before.mtime = call.time;
   written_at = std::max(written_at, time);
   attributes = stat;
   valid |= setattr_valid::atime | setattr_valid::mtime;
 }
 
-Result<Void> replay(Xlator& self, const Record& record, bool is_late) {
-  return std::visit([&](const auto& op) { return replay_fop(self, record, op, is_late); },
+Result<Void> replay(Xlator& self, const Record& record, const Attempt& attempt) {
+  return std::visit([&](const auto& op) { return replay_fop(self, record, op, attempt); },
                     record.op);
 }
 

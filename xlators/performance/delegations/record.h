@@ -12,13 +12,17 @@
 
 namespace ashlar::delegation {
 
+class Leases;
+
 struct Record {
   /// The caller, with the time stamp that the cache already shows.
   Call call;
   std::variant<Create, Mkdir, Symlink, Unlink, Rmdir, Rename, Setattr> op;
   Gfid object;
   Gfid replaced;    ///< Of a rename: the file that loses the new name, or null.
+  Iatt before;      ///< The object's attributes before a setattr, or at its creation.
   Iatt attributes;  ///< The object's, after a write, a setattr or a rename.
+  Nanos logged_at{0};
 
   // What a new file has received while its record was open.
   std::string data;
@@ -46,10 +50,16 @@ struct Record {
   }
 };
 
+struct Attempt {
+  Leases& leases;            ///< Those of the graph that sends the record.
+  bool is_repeated = false;  ///< An earlier attempt may have taken effect.
+  bool is_late = false;      ///< The delegation may have ended.
+};
+
 /// Sends the record's change to the child of `self`. It never removes or overwrites what another
-/// client has put under the name. Suspends.
-/// is_late  the lease may have ended, or an earlier attempt may have taken effect. The change is
-///          then decided again by what the bricks have.
-Result<Void> replay(Xlator& self, const Record& record, bool is_late);
+/// client has stored. Suspends.
+/// errors  notconn: a late attempt may succeed · stale: another client has changed the object ·
+///         those of the child
+Result<Void> replay(Xlator& self, const Record& record, const Attempt& attempt);
 
 }  // namespace ashlar::delegation

@@ -15,8 +15,9 @@ void move_to(InodeTable& inodes, Loc& loc) {
 
 }  // namespace
 
-void Successor::set(Xlator* next) {
+void Successor::set(Xlator* next, Leases* leases) {
   next_ = next;
+  leases_ = leases;
   has_taken_over_ = false;
   const Shield shield;
   unused_.wait_until([this] { return users_ == 0; });
@@ -45,7 +46,8 @@ Result<Void> Successor::replay(Record record) {
     if constexpr (NewEntry<F>) op.xdata.set_gfid(keys::gfid_req, record.object);
   };
   std::visit(translate, record.op);
-  TRY_VOID(with_next([&](Xlator& next) { return delegation::replay(next, record, true); }));
+  const Attempt attempt{.leases = *leases_, .is_repeated = true, .is_late = true};
+  TRY_VOID(with_next([&](Xlator& next) { return delegation::replay(next, record, attempt); }));
   if (std::holds_alternative<Create>(record.op)) created_.insert(record.object);
   return Void{};
 }

@@ -25,7 +25,8 @@ class Successor {
       : hand_over_(std::move(hand_over)) {}
 
   /// As ChangeForwarder::set_successor().
-  void set(Xlator* next);
+  /// leases  those of `next`
+  void set(Xlator* next, Leases* leases);
   /// From now on the next graph replays all records. Returns false if there is none. Suspends.
   bool take_over();
   bool has_taken_over() const { return has_taken_over_; }
@@ -65,6 +66,7 @@ class Successor {
 
   const std::function<void(Graph& next)> hand_over_;
   Xlator* next_ = nullptr;
+  Leases* leases_ = nullptr;
   bool has_taken_over_ = false;
   std::unordered_set<Gfid, GfidHash> created_;
   std::size_t users_ = 0;

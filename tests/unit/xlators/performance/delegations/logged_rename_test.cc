@@ -58,6 +58,41 @@ class LoggedRenameTest : public TappedVolumeTest {
     this_fiber::sleep_for(10s);
   }
 
+  /// The bricks have created d/new, and the writer was cut off before it sent the data.
+  void interrupt_new_file(App& writer) {
+    for (std::size_t brick = 0; brick < volume.bricks.size(); ++brick) {
+      tap(writer, brick).failing_fop = Put::name;  // the next attempt creates the file in steps
+      tap(writer, brick).on_request = [&](std::string_view fop, Dict&) {
+        if (fop == Write::name) cut_off("writer");
+      };
+    }
+    writer.create(in_d("new"), "early");
+    this_fiber::sleep_for(3s);
+    for (std::size_t brick = 0; brick < volume.bricks.size(); ++brick)
+      tap(writer, brick).on_request = {};
+  }
+  /// Delays the writer's next write by `delay`. The other client overwrites d/new meanwhile.
+  void race_with_write(App& writer, App& other, Nanos delay, const std::function<void()>& begin) {
+    Nursery racer;
+    bool has_raced = false;
+    tap(writer, 0).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Write::name || std::exchange(has_raced, true)) return;
+      racer.spawn([&] { other.overwrite("d/new", "newer"); });
+      this_fiber::sleep_for(delay);
+    };
+    begin();
+    this_fiber::sleep_for(delay + 10s);
+    racer.join();
+    tap(writer, 0).on_request = {};
+    EXPECT_EQ(other.read("d/new"), "newer");
+  }
+  void expect_late_data_to_arrive_with_a_brick_down(App& writer, App& other) {
+    interrupt_new_file(writer);
+    overtake([&] { stop_brick(1); });
+    EXPECT_EQ(sync(writer), Errno::ok);
+    EXPECT_LT(time_of([&] { EXPECT_EQ(other.read("d/new"), "early"); }), 3s);
+  }
+
   void expect_rename_after_failure_to_fail(App& writer, App& other, bool is_delegated_again) {
     tap(writer, 0).failing_fop = Put::name;
     writer.create(in_d("new"), "new");
@@ -265,16 +300,64 @@ TEST_F(LoggedRenameTest, ALateChangeOfAttributesDoesNotOverrideANewerOne) {
 
 TEST_F(LoggedRenameTest, TheLateDataOfANewFileDoesNotOverrideNewerData) {
   share("1", [&](App& writer, App& other) {
-    tap(writer, 0).failing_fop = Put::name;  // the next attempt creates the file in steps
-    tap(writer, 0).on_request = [&](std::string_view fop, Dict&) {
-      if (fop == Write::name) cut_off("writer");
-    };
-    writer.create(in_d("new"), "early");
-    this_fiber::sleep_for(2s);
-    tap(writer, 0).on_request = {};
+    interrupt_new_file(writer);
     overtake([&] { other.overwrite("d/new", "newer"); });
     EXPECT_EQ(sync(writer), Errno::io);
     EXPECT_EQ(other.read("d/new"), "newer");
+  });
+}
+
+TEST_F(LoggedRenameTest, LateChangesDoNotOverrideThoseOfAClientWithASlowClock) {
+  share("1", [&](App& writer, App& other) {
+    const InodePtr a = writer.inode(writer.send(Lookup{.loc = in_d("a")}).stat);
+    const Nanos began = lane.now();
+    interrupt_new_file(writer);
+    writer.chmod(a, 0666);
+    overtake([&] {
+      other.stat("d");
+      lane.shift_clock(std::chrono::floor<std::chrono::seconds>(began - lane.now() - 1s));
+      other.overwrite("d/new", "newer");
+      other.chmod(other.at("d/a").inode, 0600);
+    });
+    EXPECT_EQ(sync(writer), Errno::io);
+    EXPECT_EQ(other.read("d/new"), "newer");
+    EXPECT_EQ(other.stat("d/a").mode & 0777, 0600U);
+  });
+}
+
+TEST_F(LoggedRenameTest, AnotherClientWaitsForLateDataThatIsOnItsWay) {
+  share("1", [&](App& writer, App& other) {
+    interrupt_new_file(writer);
+    race_with_write(writer, other, 5s, [&] { overtake([&] { other.stat("d"); }); });
+    EXPECT_EQ(sync(writer), Errno::ok);
+  });
+}
+
+TEST_F(LoggedRenameTest, ABrickRefusesDataThatArrivesAfterItHasRevokedTheClaim) {
+  share("1", [&](App& writer, App& other) {
+    interrupt_new_file(writer);
+    race_with_write(writer, other, 45s, [&] { overtake([&] { other.stat("d"); }); });
+    EXPECT_EQ(sync(writer), Errno::io);
+  });
+}
+
+TEST_F(LoggedRenameTest, ABrickRefusesDataThatArrivesAfterItHasRevokedTheDelegation) {
+  share("1", [&](App& writer, App& other) {
+    tap(writer, 0).failing_fop = Put::name;
+    race_with_write(writer, other, 45s, [&] { writer.create(in_d("new"), "early"); });
+    EXPECT_EQ(sync(writer), Errno::io);
+  });
+}
+
+TEST_F(LoggedRenameTest, LateDataArrivesWhileAReplicaIsDown) {
+  share("replica3", [&](App& writer, App& other) {
+    expect_late_data_to_arrive_with_a_brick_down(writer, other);
+  });
+}
+
+TEST_F(LoggedRenameTest, LateDataArrivesWhileABrickOfADisperseSetIsDown) {
+  share("4+2", [&](App& writer, App& other) {
+    expect_late_data_to_arrive_with_a_brick_down(writer, other);
   });
 }
 

@@ -248,6 +248,49 @@ TEST_F(LoggedChangeTest, IsRetriedAfterATransientError) {
   });
 }
 
+class FullBrickTest : public TappedVolumeTest {
+ public:
+  /// The writer has logged the directory d/new and a file in it, for which the brick has no space.
+  void with_refused_change(const std::function<void(App& writer, App& other)>& body) {
+    run("1", [&] {
+      App other = mount("other", "off"), writer = mount("writer", "write");
+      fill(other, "big", 1);
+      other.mkdir(other.name("d"));
+      const InodePtr directory = writer.at("d").inode;
+      for (const char* name : {"0", "1"}) writer.create(Loc::of(directory, name), "old");
+      tap(writer, 0).failing_fop = Mkdir::name;
+      tap(writer, 0).failure = Errno::nospc;
+      writer.create(Loc::of(writer.mkdir(Loc::of(directory, "new")), "f"), "acknowledged");
+      this_fiber::sleep_for(1s);
+      body(writer, other);
+    });
+  }
+};
+
+TEST_F(FullBrickTest, LoggedChangesWaitUntilARemovalHasMadeRoom) {
+  with_refused_change([&](App& writer, App& other) {
+    Nursery reader;
+    reader.spawn([&] { EXPECT_EQ(other.stat("d/new/f").size, 12U); });
+    this_fiber::sleep_for(35s);
+    EXPECT_LT(time_of([&] { writer.send(Unlink{.loc = writer.name("big/f0")}); }), 1s);
+    tap(writer, 0).failing_fop = {};
+    reader.join();
+    EXPECT_TRUE(sync_all(writer));
+  });
+}
+
+TEST_F(FullBrickTest, ADiskThatStaysFullEndsTheLoggingAndFailsTheSync) {
+  with_refused_change([&](App& writer, App& other) {
+    const Nanos began = lane.now();
+    const auto made = writer.attempt(Mkdir{.loc = writer.name("d/later"), .mode = 0755});
+    EXPECT_TRUE(!made && made.error() == Errno::nospc);
+    const auto synced = sync_all(writer);
+    EXPECT_TRUE(!synced && synced.error() == Errno::nospc);
+    EXPECT_EQ(other.names("d"), (Names{"0", "1"}));
+    EXPECT_LT(lane.now() - began, 45s);
+  });
+}
+
 TEST_F(WriteDelegationTest, ABrickThatMayRefuseChangesRecallsThem) {
   share("1", [&](App& writer, App&) {
     set_brick_option("features.read-only", "on");
