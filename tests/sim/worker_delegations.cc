@@ -74,7 +74,10 @@ void Worker::compare_with_bricks() {
 void Worker::sync_logged_changes() {
   const Result<Void> synced = session_->sync_directory(session_->root());
   said("fsync of the root", synced ? nullptr : &synced.error());
-  if (!synced) domain_->doubt_since_checkpoint();
+  if (synced) return;
+  // If the open has failed, nothing has waited for the log. A statfs does, even if it then fails.
+  std::ignore = session_->send(Statfs{.loc = Loc::of(session_->root())});
+  domain_->doubt_since_checkpoint();
 }
 
 /// Failing disks can refuse a logged change. The application sees its loss at once, and only its
