@@ -349,6 +349,31 @@ TEST_F(LoggedRenameTest, ABrickRefusesDataThatArrivesAfterItHasRevokedTheDelegat
   });
 }
 
+TEST_F(LoggedRenameTest, AClaimEndsWithItsConnection) {
+  share("1", [&](App& writer, App& other) {
+    interrupt_new_file(writer);
+    tap(writer, 0).on_request = [&](std::string_view fop, Dict&) {
+      if (fop == Write::name) cut_off("writer");
+    };
+    overtake([] {});
+    tap(writer, 0).on_request = {};
+    overtake([&] { EXPECT_LT(time_of([&] { other.overwrite("d/new", "newer"); }), 5s); });
+    EXPECT_EQ(sync(writer), Errno::io);
+  });
+}
+
+TEST_F(LoggedRenameTest, LateDataArrivesAfterDelegationsWereTurnedOff) {
+  share("1", [&](App& writer, App& other) {
+    interrupt_new_file(writer);
+    overtake([&] {
+      set_brick_option("performance.delegations", "off");
+      EXPECT_TRUE(writer.graph().reconfigure(client_spec("writer")).value_or(false));
+    });
+    EXPECT_EQ(sync(writer), Errno::ok);
+    EXPECT_EQ(other.read("d/new"), "early");
+  });
+}
+
 TEST_F(LoggedRenameTest, LateDataArrivesWhileAReplicaIsDown) {
   share("replica3", [&](App& writer, App& other) {
     expect_late_data_to_arrive_with_a_brick_down(writer, other);
