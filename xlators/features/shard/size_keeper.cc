@@ -328,11 +328,12 @@ Result<Void> SizeKeeper::set(const Call& caller, const File& file, std::uint64_t
   const std::int64_t blocks_after =
       std::max<std::int64_t>(0, static_cast<std::int64_t>(state.stat.blocks) + blocks);
   for (int attempt = 1;; ++attempt) {
-    const Result<Void> added =
-        add(caller, file, static_cast<std::int64_t>(size - state.stat.size), blocks);
+    const std::uint64_t before = state.stat.size, updates = state.sent_size_updates;
+    const Result<Void> added = add(caller, file, static_cast<std::int64_t>(size - before), blocks);
     if (added || added.error() != Errno::again) return added;
-    if (attempt == attempts_max) return replicas_keep_differing();
     TRY_VOID(ensure_size_known(caller, file));
+    if (state.stat.size == before) state.sent_size_updates = updates;  // it is not in doubt
+    if (attempt == attempts_max) return replicas_keep_differing();
     if (grows) size = std::max(size, state.stat.size);
     // The replica that heal has chosen may or may not have this change of the allocation.
     blocks = std::clamp(blocks_after - static_cast<std::int64_t>(state.stat.blocks),

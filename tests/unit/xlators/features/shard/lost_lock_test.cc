@@ -136,6 +136,24 @@ TEST_F(LostSizeLock, ASizeUpdateWhoseReplyIsLostCutsOffNoLaterAppend) {
     });
 }
 
+/// Replicate refuses each update like this if a brick has returned since the lock was taken.
+TEST_F(FailedSizeUpdate, AnAppendStartsOverIfAllItsUpdatesWereRefused) {
+  for_each_race([&](Race& race) {
+    Nursery rival;
+    int xattrops = 0;  // an update, and then the addition of zero that precedes the next read
+    gate(0).before = gate(1).before = [&](std::string_view fop) {
+      if (fop != Fxattrop::name || ++xattrops > 5 || xattrops % 2 == 0) return Errno::ok;
+      if (xattrops == 1) rival.spawn([&] { EXPECT_TRUE(append(race.other, "other")); });
+      this_fiber::sleep_for(std::chrono::milliseconds(100));
+      return Errno::again;
+    };
+    EXPECT_TRUE(append(race.user, "user"));
+    rival.join();
+    gate(0).before = gate(1).before = {};
+    EXPECT_EQ(read(race.other, open(race.other, "log"), race.size), "otheruser");
+  });
+}
+
 TEST_F(LostSizeLock, AnAppendSucceedsAfterTheCachedLockWasLost) {
   for_each_race([&](Race& race) {
     const FdPtr log = open(race.user, "log", O_WRONLY | O_APPEND);
