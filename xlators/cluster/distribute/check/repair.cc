@@ -31,24 +31,29 @@ Result<fsck::Verdict> NameCheck::examine(const fsck::Examination& request) {
     if (request.mode == fsck::Mode::report || (no_rename && finding.remedy == fsck::Remedy::manual))
       return finding;
     if (!first) first = finding;
-    std::string action;
+    Result<std::string> action;
     if (!no_rename) {
-      locked->names.reset();
-      TRY_VOID(resolve_rename_of(no_rename.error()));
-      action = "resolved an interrupted rename";
+      action = std::unexpected(no_rename.error());
     } else if (diagnosis->action == Action::relink) {
-      TRY(action, relink(locked->name, *diagnosis));
+      action = relink(locked->name, *diagnosis);
     } else if (diagnosis->action == Action::empty_linkto) {
-      TRY(action, empty_linkto(*locked, *diagnosis));
+      action = empty_linkto(*locked, *diagnosis);
     } else if (diagnosis->action == Action::move_aside) {
-      TRY(action, move_aside(locked->name, *diagnosis));
+      action = move_aside(locked->name, *diagnosis);
     } else {
       // Requests for /lost+found take locks of their own.
       locked->names.reset();
       locked->files.release();
-      TRY(action, drop_copy(request, *diagnosis));
+      action = drop_copy(request, *diagnosis);
     }
-    if (!actions.contains(action)) actions += (actions.empty() ? "" : ", ") + action;
+    if (!action) {
+      // A repair can also find the record of a rename, behind a linkto file that reserves the name.
+      locked->names.reset();
+      TRY(const bool has_resolved, resolve_rename_of(action.error()));
+      if (!has_resolved) return std::unexpected(action.error());
+      action = "resolved an interrupted rename";
+    }
+    if (!actions.contains(*action)) actions += (actions.empty() ? "" : ", ") + *action;
     finding.action = actions;
     if (diagnosis->action == Action::drop_copy && request.mode != fsck::Mode::purge) return finding;
   }

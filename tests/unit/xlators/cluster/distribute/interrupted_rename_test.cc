@@ -350,6 +350,23 @@ TEST_F(InterruptedRename, TheVolumeCheckResolvesItUnlessItOnlyReports) {
   });
 }
 
+TEST_F(InterruptedRename, TheVolumeCheckResolvesItThroughTheReservedName) {
+  with(2, [&] {
+    PathClient user = client();
+    Xlator& top = *graph_of_last_client().find(dht);
+    const std::string from = file_on(user, 0, 0, "new"), to = new_name(1);
+    ASSERT_TRUE(rename_and_die(from, to, [](std::size_t, auto fop) { return fop == "rename"; }));
+    ASSERT_TRUE(is_linkto_on(1, to));
+    const fsck::Examination request{{.parent = Gfid::root(), .name = to, .path = "/" + to},
+                                    fsck::Mode::repair};
+    const auto verdict = fsck::ask<fsck::Verdict>(top, {}, fsck::examine_name_ipc, request);
+    EXPECT_TRUE(verdict && verdict->has_value());
+    EXPECT_FALSE(is_on_any_brick(to));
+    EXPECT_EQ(records_under(from), 0U);
+    EXPECT_EQ(user.content(from), "new");
+  });
+}
+
 /// Heal would complete a step that one brick has taken, after the record is gone.
 TEST_F(InterruptedRename, NoBrickOfADispersedSubvolumeKeepsAStepOfAnUndoneRename) {
   with(6, [&] {
