@@ -24,6 +24,9 @@ inline Result<Ipc::Reply> report_lost_writes(ChildGroup& group, Call& call, cons
       return group.raise(Errno::io, error.detail);
   }
   if (is_known) return group.raise(Errno::io, "a sync failed on too many bricks");
+  if (!group.can_restore_from((succeeded(answers) | failed(answers)) -
+                              failed_with(answers, Errno::notconn)))
+    return group.raise(Errno::notconn, "too few bricks have answered");
   return Ipc::Reply{};
 }
 

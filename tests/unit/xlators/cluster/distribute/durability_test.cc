@@ -109,6 +109,58 @@ TEST_F(Durability, AnFsyncAfterAMigrationReportsThatTheOldSubvolumeWentDownWithW
       });
 }
 
+TEST_F(Durability, AnOutageWithoutALossIsNotReportedBecauseOneBrickFailsLater) {
+  replicas = 3;
+  for (const bool has_returned : {true, false})
+    with(6, [&] {
+      const auto set_up = [&](std::size_t brick, bool is_up) {
+        const std::string link = fmt::format("host{}@writer", brick);
+        network->refuse(link, !is_up);
+        if (!is_up) network->cut(link);
+        this_fiber::sleep_for(std::chrono::seconds(20));
+      };
+      link_suffix = "@writer";
+      PathClient writer = client();
+      link_suffix.clear();
+      const File file = make(writer, "small", 0, 3);
+      const FdPtr fd = open(writer, file.name);
+      ASSERT_TRUE(writer.write(fd, 0, "other") && writer.send(Flush{.fd = fd}));
+      for (const std::size_t brick : {0, 1, 2}) set_up(brick, false);
+      for (const std::size_t brick : {2, 1, 0}) set_up(brick, brick != 0 || has_returned);
+      PathClient other = client();
+      ASSERT_EQ(move(other, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
+      set_up(0, false);
+      EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(), has_returned);
+    });
+}
+
+TEST_F(Durability, AnFsyncAfterAMigrationFailsOnceIfTheOldSubvolumeCannotAnswer) {
+  for (const std::size_t count : {1, 3})
+    for (const std::string_view how : {"down", "fails meanwhile", "removed"}) {
+      SCOPED_TRACE(fmt::format("{} replicas, {}", count, how));
+      replicas = count;
+      with(2 * count, [&] {
+        PathClient writer = client();
+        Xlator& distribute = *graph_of_last_client().find(dht);
+        Xlator& source = *distribute.children().front();
+        const File file = make(writer, "small", 0, count);
+        const FdPtr fd = open(writer, file.name);
+        ASSERT_TRUE(writer.write(fd, 0, "other"));
+        PathClient other = client();
+        ASSERT_EQ(move(other, graph_of_last_client(), file.name).value().verdict, Verdict::moved);
+        ASSERT_TRUE(writer.send(Fstat{.fd = fd}));
+        ASSERT_TRUE(how != "removed" ||
+                    distribute.reconfigure({{"decommissioned-bricks", source.name()}}));
+        if (how != "fails meanwhile") distribute.notify(source, ChildDown{});
+        script.error = Errno::notconn;
+        script.fails = [&](const Request& one) { return one.brick < count && one.fop == "ipc"; };
+        EXPECT_EQ(writer.send(Fsync{.fd = fd}).has_value(), how == "removed");
+        EXPECT_TRUE(writer.send(Fsync{.fd = fd}));
+        script.fails = {};
+      });
+    }
+}
+
 TEST_F(Durability, AnFsyncAfterAMigrationReportsAFailedWriteBackOnTheOldSubvolume) {
   for (const bool is_synced_first : {false, true})
     for (const bool writes_again : {false, true})
