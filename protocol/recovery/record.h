@@ -36,6 +36,9 @@ struct RecoveryRecord {
   /// ignore both, and drop them when they write the file.
   std::uint32_t compared = 0;
   std::uint64_t seconds_left = 0;
+  /// The brick's clock has jumped or differs from another node's, so times do not show what has
+  /// changed since a checkpoint. Earlier releases drop this too.
+  bool is_clock_suspect = false;
 
   /// Whether the process, which has ended, may have left changes that never reached the disk. One
   /// that was merely killed leaves its changes in the page cache of the same mount.
@@ -48,8 +51,9 @@ struct RecoveryRecord {
         "version {}\ncheckpoint {}\nunverified {:d}\ntoken {}\nstopped {:d}\nmount {}\n",
         format_version, checkpoint_s, is_unverified, token, is_stopped,
         mount.empty() ? "-" : mount);
-    if (compared != 0 || seconds_left != 0)
+    if (compared != 0 || seconds_left != 0 || is_clock_suspect)
       text += fmt::format("compared {}\nleft {}\n", compared, seconds_left);
+    if (is_clock_suspect) text += "suspect-clock 1\n";
     text.resize(file_bytes - 1, ' ');
     return text + '\n';
   }
@@ -69,6 +73,7 @@ struct RecoveryRecord {
                           field("mount", record.mount);
     if (!field("compared", record.compared) || !field("left", record.seconds_left))
       record.seconds_left = record.compared = 0;
+    if (!field("suspect-clock", record.is_clock_suspect)) record.is_clock_suspect = false;
     return is_valid ? std::optional(record) : std::nullopt;
   }
 };

@@ -21,6 +21,8 @@ inline constexpr std::uint32_t list_recent_ipc = 0x41524502;
 /// From the self-heal daemon: all bricks of the set are up and verified. The brick drops the old
 /// part of its index of recent changes, or begins an index if it has none.
 inline constexpr std::uint32_t trim_recent_ipc = 0x41524503;
+/// In that request: the daemon's time in seconds since 1970, against which a brick checks its own.
+inline constexpr KeyName daemon_time{"ashlar.daemon-time"};
 
 /// Beside `checkpoint`, whose value must then be the brick's token: the cursor before which all
 /// objects are compared, and the estimated time for the rest. The brick stores both, and returns

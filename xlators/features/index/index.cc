@@ -13,6 +13,7 @@
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/index_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar {
 namespace {
@@ -569,6 +570,8 @@ Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
 /// Answers lag::check_ipc with the first entries of the heal index.
 Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
+  if (op.op == recovery_keys::trim_recent_ipc && recovery_.is_started())
+    recovery_.compare_clocks(op.xdata);
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())

@@ -12,6 +12,10 @@ namespace {
 /// Added to the age of a checkpoint. It covers small steps of a clock, and changes that the kernel
 /// had not written back when a brick started for the first time.
 constexpr std::int64_t scan_margin_s = 60;
+/// The margin must cover one jump, and the differences of two bricks from the daemon's clock.
+constexpr std::int64_t clock_error_max_s = scan_margin_s / 3;
+/// The other bricks of the set make a checkpoint within this time.
+constexpr Nanos clock_suspicion_min = std::chrono::minutes(10);
 
 Result<Void> check_daemon(const Call& call) {
   if (call.uid == 0 && call.pid == pids::self_heal) return Void{};
@@ -43,7 +47,12 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
     record_.compared = last->compared;
     record_.seconds_left = last->seconds_left;
     record_.token = last->token;
+    record_.is_clock_suspect = last->is_clock_suspect;
+    if (last->checkpoint_s - clock_error_max_s > lane_.wall_time().sec)
+      suspect_clock("is behind the brick's last checkpoint");
   }
+  known_clock_offset_s_ = clock_offset_s();
+  clock_suspected_at_ = lane_.now();
   if (has_crashed) become_unverified();
   // A record that still says "stopped" would hide the next power loss.
   if (store() != Errno::ok && last && last->is_stopped)
@@ -89,6 +98,7 @@ Result<Void> Recovery::checkpoint(const Dict& command) {
 
 /// The caller holds the mutex.
 Result<Void> Recovery::sync() {
+  check_clock();
   const std::int64_t began_s = lane_.wall_time().sec;
   Ipc begin{.op = recovery_keys::begin_period_ipc};
   if (const auto begun = settings_.ask_storage(begin); !begun && begun.error() != Errno::nosys)
@@ -120,6 +130,44 @@ Errno Recovery::store() {
   return stored;
 }
 
+// --- The clock -----------------------------------------------------------------------------------
+
+std::int64_t Recovery::clock_offset_s() const {
+  return lane_.wall_time().sec - std::chrono::floor<std::chrono::seconds>(lane_.now()).count();
+}
+
+/// Must precede each use of a time to delimit changes. The next checkpoint stores the result.
+void Recovery::check_clock() {
+  const std::int64_t jump_s = clock_offset_s() - known_clock_offset_s_;
+  if (std::abs(jump_s) <= clock_error_max_s) return;
+  known_clock_offset_s_ += jump_s;
+  suspect_clock(fmt::format("has jumped by {} s", jump_s));
+}
+
+void Recovery::suspect_clock(std::string_view reason) {
+  clock_suspected_at_ = lane_.now();
+  if (std::exchange(record_.is_clock_suspect, true)) return;
+  log_.warning(
+      "the clock {}; until the clocks of the nodes have agreed for ten minutes, recovery from a "
+      "power loss compares all files",
+      reason);
+}
+
+/// A reboot can correct a wrong clock without a trace, so the difference is stored beforehand.
+void Recovery::compare_clocks(const Dict& request) {
+  const std::int64_t now_s = lane_.wall_time().sec;
+  const std::int64_t daemon_s = request.get_int(recovery_keys::daemon_time).value_or(now_s);
+  const bool was_suspect = record_.is_clock_suspect;
+  check_clock();
+  if (daemon_s < now_s - clock_error_max_s || daemon_s > now_s + clock_error_max_s)
+    suspect_clock("differs from that of a self-heal daemon");
+  else if (!record_.is_unverified && lane_.now() - clock_suspected_at_ > clock_suspicion_min)
+    record_.is_clock_suspect = false;
+  if (record_.is_clock_suspect == was_suspect) return;
+  const std::lock_guard turn(mutex_);
+  store();
+}
+
 // --- Requests -----------------------------------------------------------------------------------
 
 bool Recovery::is_query(std::string_view name) {
@@ -128,13 +176,15 @@ bool Recovery::is_query(std::string_view name) {
 }
 
 Result<DictReply> Recovery::answer(const Call& call, const Getxattr& op) {
+  if (is_started_) check_clock();
   if (op.name_ == recovery_keys::changed_objects.text) {
     TRY_VOID(check_daemon(call));
     return list_changes(op.xdata);
   }
   if (!record_.is_unverified) return fail(Errno::nodata);
   DictReply reply;
-  reply.dict.set_int(recovery_keys::unverified_since, record_.checkpoint_s);
+  reply.dict.set_int(recovery_keys::unverified_since,
+                     record_.is_clock_suspect ? 0 : record_.checkpoint_s);
   reply.dict.set_int(recovery_keys::age,
                      std::max<std::int64_t>(lane_.wall_time().sec - record_.checkpoint_s, 0));
   reply.dict.set_int(recovery_keys::token, record_.token);
@@ -151,8 +201,9 @@ Result<DictReply> Recovery::list_changes(const Dict& request) {
   // The time is right if the hosts' clocks agree. The age is right if they differ, unless the clock
   // of the other host was set back at its reboot. The earlier of the two covers both cases.
   const std::int64_t by_age_s = std::max<std::int64_t>(lane_.wall_time().sec - age_s, 0);
+  const std::int64_t from_s = record_.is_clock_suspect ? 0 : std::min(since_s, by_age_s);
   const ChangeScan scan{.handles = settings_.directory + "/..",
-                        .since_s = std::min(since_s, by_age_s) - scan_margin_s,
+                        .since_s = from_s - scan_margin_s,
                         .cursor = static_cast<std::uint32_t>(cursor),
                         .drops_cache = record_.is_unverified};
   TRY(const ChangedObjects found, find_changes(scan));

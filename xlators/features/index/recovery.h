@@ -53,11 +53,16 @@ class Recovery {
   static bool is_command(const Dict& xattrs);
   /// errors  perm: not the self-heal daemon · again: stale token · as checkpoint(). Suspends.
   Result<Void> run_command(const Call& call, const Dict& xattrs);
+  /// Handles the xdata of recovery_keys::trim_recent_ipc. Suspends.
+  void compare_clocks(const Dict& request);
 
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
   Result<Void> checkpoint(const Dict& command = {});
   void become_unverified();
+  std::int64_t clock_offset_s() const;
+  void check_clock();
+  void suspect_clock(std::string_view reason);
   Result<Void> sync();
   Errno store();
   Result<DictReply> list_changes(const Dict& request);
@@ -71,6 +76,8 @@ class Recovery {
   Mutex mutex_;  ///< Orders syncs and updates of the record.
   bool is_started_ = false, has_synced_ = false;
   std::int64_t stored_checkpoint_s_ = 0;
+  std::int64_t known_clock_offset_s_ = 0;  ///< As of the start, or of the last jump.
+  Nanos clock_suspected_at_{0};
 };
 
 }  // namespace ashlar

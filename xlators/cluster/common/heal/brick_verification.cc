@@ -56,7 +56,9 @@ Result<ChildSet> BrickVerification::find_unverified() {
 
 /// The reply does not matter: a brick that has missed the request keeps more entries, or scans.
 void BrickVerification::trim_recent_changes() {
-  (void)group_.wind_all(group_.up(), call_, Ipc{.op = recovery_keys::trim_recent_ipc});
+  Ipc trim{.op = recovery_keys::trim_recent_ipc};
+  trim.xdata.set_int(recovery_keys::daemon_time, group_.lane().wall_time().sec);
+  (void)group_.wind_all(group_.up(), call_, trim);
 }
 
 Result<std::size_t> BrickVerification::run() {

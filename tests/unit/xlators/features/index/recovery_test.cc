@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "core/mount_identity.h"
+#include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/features/index/index_test.h"
 
@@ -36,6 +37,20 @@ class RecoveryTest : public IndexTest {
     Setxattr op{.loc = Loc::of(graph->inodes().root())};
     op.dict.set_int(recovery_keys::verified, token);
     return send(call, op);
+  }
+  /// Does what a self-heal daemon does whose clock is `ahead_s` ahead of the brick's.
+  void report_set_verified(std::int64_t ahead_s) {
+    child->on<Ipc>([](Call&, Ipc&) -> Result<Ipc::Reply> { return fail(Errno::nosys); });
+    Ipc op{.op = recovery_keys::trim_recent_ipc};
+    op.xdata.set_int(recovery_keys::daemon_time, lane.wall_time().sec + ahead_s);
+    Call call{.pid = pids::self_heal};
+    EXPECT_EQ(send(call, op).error(), Errno::nosys) << "the storage gets the request too";
+  }
+  /// Files carry the machine's time, so the simulated clock must pass it for them to be old.
+  void let_files_age() {
+    struct stat st{};
+    ASSERT_EQ(::stat(base.c_str(), &st), 0);
+    lane.shift_clock(std::chrono::seconds(st.st_ctim.tv_sec + 3600 - lane.wall_time().sec));
   }
 };
 
@@ -93,6 +108,7 @@ TEST_F(RecoveryTest, ListsChangedObjectsInPages) {
     std::ofstream(fmt::format("{}/{:02x}/00/{}", base, gfid.bytes[0], gfid.text())).put('x');
     wanted.emplace(gfid.bytes.begin(), gfid.bytes.end());
   }
+  let_files_age();
   run_brick("first", End::clean, [&] {
     Dict request;
     request.set_int(recovery_keys::since, 0);
@@ -108,12 +124,7 @@ TEST_F(RecoveryTest, ListsChangedObjectsInPages) {
     EXPECT_EQ(pages, 2);
     EXPECT_EQ(listed, wanted);
 
-    // The files carry the machine's time; the simulated clock must pass it by more than the margin.
-    struct stat st{};
-    ASSERT_EQ(::stat(base.c_str(), &st), 0);
-    const std::int64_t later_s = st.st_ctim.tv_sec + 3600;
-    lane.shift_clock(std::chrono::seconds(later_s - lane.wall_time().sec));
-    request.set_int(recovery_keys::since, later_s);
+    request.set_int(recovery_keys::since, lane.wall_time().sec);
     request.erase(recovery_keys::cursor);
     const auto found = [&] {
       return ask(recovery_keys::changed_objects, request)
@@ -124,6 +135,52 @@ TEST_F(RecoveryTest, ListsChangedObjectsInPages) {
     EXPECT_EQ(found(), 0U);
     request.set_int(recovery_keys::age, 7200);  // the other host's clock is ahead
     EXPECT_GT(found(), 0U);
+  });
+}
+
+TEST_F(RecoveryTest, ComparesEverythingIfItsClockWasWrongBeforeThePowerLoss) {
+  using namespace std::chrono_literals;
+  for (const std::string_view how : {"right", "ahead", "set forward", "set back at the reboot"}) {
+    std::filesystem::remove(index_base + "/recovery");
+    run_brick("first", End::killed, [&] {
+      report_set_verified(how == "ahead" ? -300 : 2);
+      if (how == "set forward") lane.shift_clock(5min);
+      this_fiber::sleep_for(90s);
+    });
+    lane.shift_clock(how == "set back at the reboot" ? -5min : 5min);
+    run_brick("second", End::clean, [&] {
+      EXPECT_EQ(state(recovery_keys::unverified_since) == 0, how != "right") << how;
+    });
+  }
+}
+
+TEST_F(RecoveryTest, ListsEverythingAfterAStepOfItsClockUntilItsSetIsVerified) {
+  using namespace std::chrono_literals;
+  const Gfid gfid = lane.new_gfid();
+  const std::string handles = fmt::format("{}/{:02x}/{:02x}", base, gfid.bytes[0], gfid.bytes[1]);
+  for (int first = 0; first < 256; ++first)
+    std::filesystem::create_directories(fmt::format("{}/{:02x}", base, first));
+  std::filesystem::create_directories(handles);
+  std::ofstream(handles + "/" + gfid.text()).put('x');
+  let_files_age();
+  const auto lists_old_file = [&] {
+    Dict request;
+    request.set_int(recovery_keys::since, lane.wall_time().sec);
+    request.set_int(recovery_keys::age, 0);
+    const Dict page = ask(recovery_keys::changed_objects, request).value().dict;
+    return !page.get_bytes(recovery_keys::changed_objects).value().empty();
+  };
+  run_brick("first", End::clean, [&] {
+    EXPECT_FALSE(lists_old_file());
+    lane.shift_clock(-5min);
+    EXPECT_TRUE(lists_old_file());
+  });
+  run_brick("first", End::clean, [&] {
+    report_set_verified(0);
+    this_fiber::sleep_for(11min);
+    EXPECT_TRUE(lists_old_file()) << "another brick may have had no checkpoint since the step";
+    report_set_verified(0);
+    EXPECT_FALSE(lists_old_file());
   });
 }
 
