@@ -9,6 +9,7 @@
 namespace ashlar::retired_source {
 
 /// In the xdata of a cache invalidation without flags, which clients of earlier releases ignore.
+/// Also in the reply to an OPEN that may have opened a linkto file.
 inline constexpr KeyName key{"ashlar.source-retired"};
 
 /// Whether a change of attributes has given a file the mode of a linkto file.

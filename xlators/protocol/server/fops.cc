@@ -336,10 +336,25 @@ void release_fd_of(Session& session, std::span<const std::byte> arguments, const
 template <class F>
 void report_if_retired(Server& server, const F& op, const PrePostReply& changed) {
   if (!retired_source::is_retired(changed.prestat, changed.poststat)) return;
+  ++server.retired_sources();
   std::uint32_t own_fds = 0;
   if constexpr (FdFop<F>) own_fds = op.fd && !op.fd->is_anonymous() ? 1 : 0;
   if (const Inode* file = target_inode(op); file && file->open_fds() > own_fds)
     server.report_retired_source(*file);
+}
+
+/// Repeats the report for a descriptor that came too late for it. A file that was retired during
+/// the open may be this one. The migrator and heal open linkto files on purpose.
+void report_if_opened_late(Server& server, const Session& session, const Call& caller,
+                           Open::Reply& opened, std::uint64_t retired_before) {
+  const bool may_be_retired =
+      opened.xdata.erase(retired_source::key) || server.retired_sources() != retired_before;
+  if (!may_be_retired || !session.knows_translator_pid || caller.pid == pids::rebalance ||
+      caller.pid == pids::self_heal)
+    return;
+  // The reply can overtake the report in the client, but a set passes on only one brick's reply.
+  opened.xdata.set_int(retired_source::key, 1);
+  server.report_retired_source(*opened.fd->inode());
 }
 
 template <class F>
@@ -358,6 +373,7 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
     watched.emplace(server.stall_watch());
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
+  [[maybe_unused]] const std::uint64_t retired_before = server.retired_sources();
   Result<typename F::Reply> outcome = std::unexpected(refusal);
   if constexpr (std::same_as<F, Write>) {
     if (refusal == Errno::ok) outcome = admit_write(server, session, call, *op);
@@ -382,6 +398,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
       release_fd_of(session, call.arguments(), op->fd);
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
     if (outcome) report_if_retired(server, *op, *outcome);
+  if constexpr (std::same_as<F, Open>)
+    if (outcome) report_if_opened_late(server, session, call.caller(), *outcome, retired_before);
   // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;

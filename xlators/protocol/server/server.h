@@ -110,6 +110,8 @@ class Server final : public Xlator,
   /// Tells the clients that have the file open that it has got the mode of a linkto file.
   /// cost  a pass over all open files
   void report_retired_source(const Inode& file);
+  /// Counts the files that have got that mode.
+  std::uint64_t& retired_sources() { return retired_sources_; }
 
  private:
   struct Admitted {
@@ -181,7 +183,7 @@ class Server final : public Xlator,
   /// The same for each Session::mount_epoch.
   std::map<std::pair<std::string, std::int64_t>, int> mount_epochs_;
   Condition session_ended_;
-  std::uint64_t last_call_id_ = 0;
+  std::uint64_t last_call_id_ = 0, retired_sources_ = 0;
   bool child_is_up_ = true;
   bool is_stopping_ = false;
 };

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/cluster/retired_source.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
@@ -26,7 +27,15 @@ Result<Open::Reply> MigrationClient::fop(Call& call, Open& op) {
     Open copy = op;
     // A migrating file must be truncated on both ends, and the reply to an open has no mode.
     copy.flags &= ~O_TRUNC;
+    const std::uint64_t reports = opening->reports;
     Result<Open::Reply> reply = at(child, call, copy);
+    const bool may_be_retired =
+        reply && (reply->xdata.erase(retired_source::key) || opening->reports != reports);
+    if (may_be_retired && attempt < retry_limits::open) {
+      TRY(const bool has_moved, is_elsewhere(call, op.loc.inode, child));
+      if (has_moved) continue;
+      TRY_VOID(check_not_retired(call, reply->fd, child));
+    }
     if (!reply && is_absent(reply.error().code) && attempt < retry_limits::open) {
       TRY(const bool has_moved, is_elsewhere(call, op.loc.inode, child, true));
       if (has_moved) continue;

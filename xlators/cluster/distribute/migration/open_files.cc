@@ -34,8 +34,10 @@ void OpenFiles::add(Fd& fd, Child child) {
 
 void OpenFiles::follow(const Gfid& gfid) {
   const std::shared_ptr<OpenFile> known = find(gfid);
+  if (!known) return;
+  ++known->reports;
   // Each brick of a set reports the migration.
-  if (!known || std::exchange(known->is_search_due, true)) return;
+  if (std::exchange(known->is_search_due, true)) return;
   retry_in_background({}, {}, [this, weak = std::weak_ptr(known)](Call& call) -> Result<Void> {
     const std::shared_ptr<OpenFile> file = weak.lock();
     if (!file) return Void{};

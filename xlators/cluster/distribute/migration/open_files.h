@@ -19,6 +19,7 @@ struct OpenFile {
   /// descriptors keep it open there.
   std::map<Child, FdPtr> places;
   bool is_search_due = false;
+  std::uint64_t reports = 0;  ///< How often the file was reported to have left a subvolume.
 };
 
 /// A brick keeps a deleted file only while a client has it open there, but a descriptor moves to

@@ -1,11 +1,22 @@
 // open, opendir and flush.
 #include <fcntl.h>
 
+#include "protocol/cluster/retired_source.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
+namespace {
 
-/// cost  1 syscall; 1 more with O_TRUNC, and for an inode whose type is not known yet
+/// After an error, the first use of the descriptor finds out. Blocks.
+bool is_open_linkto_file(const Node& file) {
+  struct stat st{};
+  return file.stat(st) == Errno::ok && is_linkto(st) &&
+         file.has_xattr(names::linkto).value_or(false);
+}
+
+}  // namespace
+
+/// cost  2 syscalls; 1 more with O_TRUNC, and for an inode whose type is not known yet
 Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   TRY(const InodePtr inode, inode_of(call, op.loc));
   if (op.flags & O_CREAT) TRY_VOID(check_space(call, op.xdata));
@@ -15,6 +26,7 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   const int flags = (op.flags & ~(O_CREAT | O_EXCL | O_TRUNC | O_DIRECTORY | sync_open_flags)) |
                     O_NOFOLLOW | O_CLOEXEC | (settings.options.o_direct ? O_DIRECT : 0);
   Descriptor file;
+  bool is_retired = false;
   auto work = [&]() -> Result<Void> {
     std::uint32_t type = known_type;
     if (type == 0) {
@@ -27,6 +39,7 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
     const Gfid gfid = target.gfid();
     file = brick_->open_file(gfid, flags);
     if (!file) return fail(last_errno(), name());
+    is_retired = is_open_linkto_file(Node::of_fd(file.get()));
     if ((op.flags & O_TRUNC) != 0 && type == S_IFREG) {
       const bool is_writable = (flags & O_ACCMODE) != O_RDONLY;
       const Node node = is_writable ? Node::of_fd(file.get()) : brick_->handle(gfid);
@@ -42,7 +55,9 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   TRY_VOID(offload_brief(work));
   FdPtr fd = open_fd(inode, op.flags, call.pid, std::move(file));
   fd->slots().get<OpenFile>(index())->creations = creations;
-  return Open::Reply{.fd = std::move(fd)};
+  Open::Reply reply{.fd = std::move(fd)};
+  if (is_retired) reply.xdata.set_int(retired_source::key, 1);
+  return reply;
 }
 
 /// cost  1 syscall; 3 when the directory's descriptor is not cached

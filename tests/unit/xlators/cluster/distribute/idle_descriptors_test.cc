@@ -84,6 +84,29 @@ TEST_F(IdleDescriptors, KeepAFileThatIsDeletedAfterItsMigration) {
   });
 }
 
+/// Another client's descriptor keeps the retired source on its bricks.
+TEST_F(IdleDescriptors, AreNotOpenedOnARetiredSource) {
+  with_each_type([&] {
+    PathClient user = client(), other = client(), holder = far_client();
+    for (const bool is_deleted_first : {false, true}) {
+      const File file = make(other, "old", 0, replicas);
+      const FdPtr held = open(holder, file.name);
+      const InodePtr inode = user.inode(user.stat(file.name).value());
+      set_cut_off(1, true);
+      migrate_and_overwrite(file.name, "newer");
+      ASSERT_TRUE(!is_deleted_first || other.unlink(file.name));
+      this_fiber::sleep_for(3s);
+      const auto opened = user.send(Open{.loc = Loc::of(inode), .flags = O_RDWR});
+      ASSERT_EQ(opened.has_value(), !is_deleted_first);
+      if (opened) {
+        ASSERT_TRUE(other.unlink(file.name));
+        expect_deleted_file(user, opened->fd, "newer");
+      }
+      set_cut_off(1, false);
+    }
+  });
+}
+
 TEST_F(IdleDescriptors, KeepAFileThatHasMigratedAwayAndBack) {
   with_each_type([&] {
     PathClient user = client(), other = client();
