@@ -34,7 +34,8 @@ const char* shortcoming_of(const SurveyedCopy& copy) {
   return copy.state == CopyState::unreachable ? "is on a node that is down"
          : copy.state == CopyState::unknown   ? "is on a node of an older release"
          : copy.state != CopyState::present   ? "cannot be read"
-         : copy.is_unverified                 ? "has lost power recently"
+         : copy.is_unsynced                   ? "could not sync its disk"
+         : copy.is_unverified                 ? "has lost power recently or had a disk error"
          : copy.is_stale                      ? "needs heal"
                                               : nullptr;
 }
@@ -46,6 +47,10 @@ class SetVerdict {
       : bricks_(bricks), volume_(volume), occasion_(occasion), snapshot_(snapshot) {}
 
   Outcome<LossWarning> judge(std::span<const Brick> set, const BrickFilter& is_leaving) {
+    const AskCopy ask = asker_of(bricks_, snapshot_);
+    std::vector<nlohmann::json> checkpoints;
+    if (occasion_ == Occasion::command || occasion_ == Occasion::spare)
+      checkpoints = request_checkpoints(set, is_leaving, ask);
     const Nanos began = Lane::current().now();
     const auto is_decided = [&](const SetSurvey& so_far) {
       if (!so_far.at_risk.empty()) return true;
@@ -53,7 +58,7 @@ class SetVerdict {
       const Nanos limit = so_far.has_read_leaving ? warning_survey_time : command_survey_time;
       return occasion_ == Occasion::command && Lane::current().now() - began > limit;
     };
-    survey_ = survey_set(volume_, set, is_leaving, asker_of(bricks_, snapshot_), is_decided);
+    survey_ = survey_set(volume_, set, is_leaving, ask, is_decided, checkpoints);
     if (occasion_ == Occasion::command) {
       TRY(LossWarning warning, judge_command());
       if (!warning.text.empty()) TRY_VOID(confirm_unreachable());

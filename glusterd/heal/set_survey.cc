@@ -265,11 +265,26 @@ class Surveyor {
 
 }  // namespace
 
+std::vector<Json> request_checkpoints(std::span<const Brick> set,
+                                      const std::function<bool(const Brick&)>& is_leaving,
+                                      const AskCopy& ask) {
+  return parallel(set, [&](const Brick& brick) {
+    return is_leaving(brick) ? answer_with(CopyState::present)
+                             : ask(brick, {{"question", copy_question::checkpoint}});
+  });
+}
+
 SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
                      const std::function<bool(const Brick&)>& is_leaving, const AskCopy& ask,
-                     const std::function<bool(const SetSurvey&)>& is_decided) {
+                     const std::function<bool(const SetSurvey&)>& is_decided,
+                     std::span<const Json> checkpoints) {
   Surveyor surveyor(volume, set, ask);
   for (SurveyedCopy& copy : surveyor.survey.copies) copy.is_leaving = is_leaving(copy.brick);
+  for (std::size_t i = 0; i < checkpoints.size(); ++i) {
+    SurveyedCopy& copy = surveyor.survey.copies[i];
+    copy.state = state_in(checkpoints[i]);
+    copy.is_unverified = copy.is_unsynced = flag_in(checkpoints[i], "is_unsynced");
+  }
   surveyor.run(is_decided);
   return std::move(surveyor.survey);
 }

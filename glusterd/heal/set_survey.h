@@ -20,8 +20,9 @@ struct SurveyedCopy {
   CopyState state = CopyState::unreachable;
   bool is_arbiter = false;
   bool is_unverified = false;
-  bool is_stale = false;    ///< It lacks a change that another copy has.
-  bool has_damage = false;  ///< It has a file with corrupted or unreadable blocks.
+  bool is_unsynced = false;  ///< It counts as unverified because it has made no checkpoint.
+  bool is_stale = false;     ///< It lacks a change that another copy has.
+  bool has_damage = false;   ///< It has a file with corrupted or unreadable blocks.
 };
 
 struct SetSurvey {
@@ -39,13 +40,21 @@ struct SetSurvey {
 /// Asks a copy one of the questions of copy_reader.h. Suspends.
 using AskCopy = std::function<nlohmann::json(const Brick&, const nlohmann::json& args)>;
 
+/// Asks the bricks that stay for a checkpoint, because only a sync reveals a failed write-back.
+/// Returns an answer for each brick of the set. Suspends.
+std::vector<nlohmann::json> request_checkpoints(std::span<const Brick> set,
+                                                const std::function<bool(const Brick&)>& is_leaving,
+                                                const AskCopy& ask);
+
 /// Examines the root and each object in the heal indices and damage lists of the set. A copy on
 /// which heal creates objects meanwhile is stale. Suspends.
-/// is_decided  is called after each batch of objects, and can end the survey
-/// cost        1 request to each copy for 1,000 objects
+/// is_decided   is called after each batch of objects, and can end the survey
+/// checkpoints  the result of request_checkpoints(), if unsynced writes matter
+/// cost         1 request to each copy for 1,000 objects
 SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
                      const std::function<bool(const Brick&)>& is_leaving, const AskCopy& ask,
-                     const std::function<bool(const SetSurvey&)>& is_decided);
+                     const std::function<bool(const SetSurvey&)>& is_decided,
+                     std::span<const nlohmann::json> checkpoints = {});
 
 /// For each of the files, which are deleted but still open, and for each brick: whether its copy is
 /// known to lack data. Suspends.

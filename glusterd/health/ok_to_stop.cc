@@ -44,14 +44,17 @@ class StopInquiry {
               const Gfid& node)
       : services_(services), nursery_(nursery), members_(members), node_(node) {}
 
-  void examine(std::vector<VolumeToCheck>& volumes) {
+  /// with_checkpoints  repeats an examination, after the bricks that it has reached have synced
+  void examine(std::vector<VolumeToCheck>& volumes, bool with_checkpoints) {
     std::vector<std::function<void()>> steps;
     for (VolumeToCheck& one : volumes) {
       const std::vector<std::span<const Brick>> sets = brick_sets(one.volume);
       for (std::size_t i = 0; i < sets.size(); ++i)
         if (needs_facts(one, sets[i], node_))
-          steps.emplace_back([this, &one, i, set = sets[i]] {
-            SetFacts facts = facts_of(one, set);
+          steps.emplace_back([this, &one, i, with_checkpoints, set = sets[i]] {
+            std::vector<Json> checkpoints;
+            if (with_checkpoints) checkpoints = checkpoints_of(set, one.sets[i]);
+            SetFacts facts = facts_of(one, set, checkpoints);
             one.sets[i] = std::move(facts);
           });
     }
@@ -63,9 +66,25 @@ class StopInquiry {
   }
 
  private:
+  /// A sync may take longer than `stop_answer_wait`, so only responsive bricks are asked for one.
+  std::vector<Json> checkpoints_of(std::span<const Brick> set, const SetFacts& earlier) {
+    const auto is_leaving = [&](const Brick& brick) { return brick.node == node_; };
+    return request_checkpoints(set, is_leaving, [&](const Brick& brick, const Json& args) {
+      const auto place = std::ranges::find(set, brick_name(brick),
+                                           [](const Brick& one) { return brick_name(one); });
+      if (earlier.clients[static_cast<std::size_t>(place - set.begin())] &&
+          !late_nodes_.contains(brick.node))
+        return services_.bricks.read_copy(brick, args);
+      Json answer = answer_with(CopyState::present);
+      answer["is_unsynced"] = true;
+      return answer;
+    });
+  }
+
   // The clients come first. One that connects between the two steps may have written without the
   // brick until then, and the survey must find those changes.
-  SetFacts facts_of(const VolumeToCheck& checked, std::span<const Brick> set) {
+  SetFacts facts_of(const VolumeToCheck& checked, std::span<const Brick> set,
+                    std::span<const Json> checkpoints) {
     const Volume& volume = checked.volume;
     SetFacts facts;
     for (std::size_t i = 0; i < set.size(); ++i) {
@@ -82,7 +101,8 @@ class StopInquiry {
         [&](const SetSurvey& so_far) {
           facts.is_survey_cut_short = services_.lane.now() > until;
           return facts.is_survey_cut_short || !has_current_quorum(checked, facts, so_far);
-        });
+        },
+        checkpoints);
     if (std::ranges::count(facts.survey.copies, CopyState::unknown, &SurveyedCopy::state) > 0)
       add_heal_info(volume, facts);
     const auto ask_if_online = [&](const Brick& brick, const Json& args) {
@@ -187,9 +207,17 @@ Outcome<Json> Health::ok_to_stop(const Gfid& node) {
   for (VolumeToCheck& one : volumes)
     one.loses_thin_arbiter = !one.volume.thin_arbiters.empty() &&
                              node_of_host(services_, one.volume.thin_arbiters.front().host) == node;
-  StopInquiry(services_, nursery_, members, node).examine(volumes);
-  return stop_verdict(node, members, volumes,
-                      find_value(services_.cluster.state().options, "cluster.server-quorum-ratio"));
+  StopInquiry inquiry(services_, nursery_, members, node);
+  const auto judge = [&](bool with_checkpoints) {
+    inquiry.examine(volumes, with_checkpoints);
+    return stop_verdict(
+        node, members, volumes,
+        find_value(services_.cluster.state().options, "cluster.server-quorum-ratio"));
+  };
+  // A waiting command asks every second, so the bricks sync only if nothing else is in the way.
+  Json verdict = judge(false);
+  if (flag_in(verdict, "ok")) verdict = judge(true);
+  return verdict;
 }
 
 std::span<const Operation> stop_operations() {

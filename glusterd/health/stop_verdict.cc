@@ -205,7 +205,10 @@ void StopJudge::judge_brick(const SetFacts& facts, std::size_t brick) {
     add("brick-full", name + " is full", "Free space on its disk, or enlarge the disk");
   if (facts.crashing.contains(brick))
     add("brick-crashing", name + " keeps crashing", RestartFacts::crash_remedy(copy.brick.host));
-  if (copy.is_unverified)
+  if (copy.is_unsynced)
+    add("brick-unverified", name + " could not sync its disk",
+        "Look for disk errors in its log; if the disk is only busy, repeat this command");
+  else if (copy.is_unverified)
     add("brick-unverified", name + " may have lost recent changes in a power loss", heal_remedy());
   else if (copy.is_stale)
     add("heal-pending",

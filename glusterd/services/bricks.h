@@ -157,8 +157,7 @@ class Bricks : public ProcessSupervisor {
   bool should_restart(const Volume& volume, const Brick& brick) const;
   Result<nlohmann::json> ask_one(const Volume& volume, const Brick& brick,
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
-  /// Whether the directory is that of a local brick whose process does not run.
-  bool is_down(const std::string& path);
+  nlohmann::json read_local_copy(const std::string& path, const nlohmann::json& args);
   void follow_one(const std::string& name);
   void await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks);
   void end(const Volume& volume, const std::vector<Brick>& bricks);

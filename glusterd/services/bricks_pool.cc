@@ -80,15 +80,27 @@ Outcome<std::vector<Json>> Bricks::run_on_peers(const char* action, const Volume
   return data;
 }
 
-bool Bricks::is_down(const std::string& path) {
+/// `path` is a brick of this node, or a directory that no volume uses.
+Json Bricks::read_local_copy(const std::string& path, const Json& args) {
   for (const auto& [name, record] : cluster_.state().volumes)
-    for (const Brick& brick : record.volume.bricks)
-      if (is_local(brick) && brick.path == path) return !is_online(name, brick);
-  return false;
+    for (const Brick& brick : record.volume.bricks) {
+      if (!is_local(brick) || brick.path != path) continue;
+      const bool is_down = !is_online(name, brick);
+      if (is_down || text_in(args, "question") != copy_question::checkpoint)
+        return copy_reader_.read(path, args, is_down);
+      // Only the brick's own descriptor gets an error that another program's sync has seen.
+      const Result<Json> synced =
+          ask_one(Volume{.name = name}, brick, msg::brick_operation, {{"action", "checkpoint"}});
+      if (!synced) log_.warning("{} has made no checkpoint: {}", path, describe(synced.error()));
+      Json answer = answer_with(CopyState::present);
+      answer["is_unsynced"] = !synced && synced.error() != Errno::opnotsupp;
+      return answer;
+    }
+  return copy_reader_.read(path, args, false);
 }
 
 Json Bricks::read_copy(const Brick& brick, const Json& args) {
-  if (is_local(brick)) return copy_reader_.read(brick.path, args, is_down(brick.path));
+  if (is_local(brick)) return read_local_copy(brick.path, args);
   const std::optional<Pool::Node> node = pool_.find(brick.node);
   if (node && node->is_connected && node->contact.version < heal_survey_version)
     return answer_with(CopyState::unknown);

@@ -30,6 +30,7 @@
 #include "protocol/bitrot.h"
 #include "protocol/cluster/heal_stamp.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/recovery/record.h"
 #include "protocol/sync_mark.h"
 
 namespace ashlar::glusterd {
@@ -69,6 +70,8 @@ class StoredCopy {
       if (flag_in(args, "has_checksums")) {
         TRY(answer["corrupted"], corrupted_files());
       }
+    } else if (question == copy_question::checkpoint && is_down_) {
+      TRY(answer["is_unsynced"], has_failed_write_back());
     } else if (question == copy_question::index) {
       TRY(answer["gfids"], index_after(text_in(args, "after")));
     } else if (question == copy_question::deleted) {
@@ -113,6 +116,19 @@ class StoredCopy {
                    {"names", found.names},
                    {"has_gfids", found.has_gfids}});
     return answer;
+  }
+
+  /// Syncs what a killed brick has left in the page cache. The kernel would not repeat an error to
+  /// the brick's next process, so this stores it in the recovery record.
+  Result<bool> has_failed_write_back() const {
+    const std::string file = root_ + "/.glusterfs/indices/" + RecoveryRecord::file_name;
+    std::optional<RecoveryRecord> record = read_recovery_record(AT_FDCWD, file.c_str());
+    if (!record || record->is_stopped || ashlar::sync_file_system(root_) == Errno::ok) return false;
+    record->is_unverified = true;
+    record->mount.clear();  // as after a power loss, so that the brick draws a new token
+    const Errno stored = overwrite_sector(file, record->encode(), SyncPolicy::none);
+    if (stored != Errno::ok) return fail(stored, "glusterd", "cannot write " + file);
+    return true;
   }
 
   Result<std::set<std::string>> corrupted_files() const {

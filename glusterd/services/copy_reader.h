@@ -30,6 +30,9 @@ namespace copy_question {
 /// Answers `is_unverified` and `heal_stamp`. With `has_checksums`, it also answers `corrupted`: the
 /// gfids of the files on the damage list.
 inline constexpr const char* state = "state";
+/// Syncs a brick's file system, which makes the brick unverified if a write-back has failed.
+/// Answers `is_unsynced` if the sync has failed or is late. Earlier releases do nothing.
+inline constexpr const char* checkpoint = "checkpoint";
 /// Answers `gfids`: the sorted entries of the heal index that follow `after`, up to a page.
 inline constexpr const char* index = "index";
 inline constexpr std::size_t index_page = 200'000;

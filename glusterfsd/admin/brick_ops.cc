@@ -24,6 +24,7 @@
 #include "protocol/georep.h"
 #include "protocol/journal.h"
 #include "protocol/json/bytes.h"
+#include "protocol/recovery_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
 
@@ -70,6 +71,15 @@ Result<Json> answer_clear_locks(Graph& graph, const Json& question) {
 Result<Json> answer_blame(Graph& graph, const Json& question) {
   TRY_VOID(blame_replicas(graph, question.at("counters"), question.at("is_granular")));
   return Json{{"has_noted", true}};
+}
+
+/// errors  those of the sync, after which the brick is unverified. Suspends.
+Result<Json> answer_checkpoint(Graph& graph, const Json&) {
+  Call call{.pid = pids::self_heal};
+  Setxattr op{.loc = Loc::of(graph.inodes().root())};
+  op.dict.set_int(recovery_keys::checkpoint, 0);
+  TRY_VOID(brick_xlator(graph).fop(call, op));
+  return Json::object();
 }
 
 Result<Json> answer_salvage(Graph& graph, const Json& question) {
@@ -134,6 +144,7 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
       {msg::node_bitrot, "accept", accept_damage},
       {msg::brick_operation, "barrier", await_barrier},
       {msg::brick_operation, "blame", answer_blame},
+      {msg::brick_operation, "checkpoint", answer_checkpoint},
       {msg::brick_operation, "clear-locks", answer_clear_locks},
       {msg::brick_operation, "quota", answer_quota_question},
       {msg::brick_operation, "salvage", answer_salvage},

@@ -83,6 +83,48 @@ def test_a_brick_that_has_not_run_since_a_power_loss_is_no_good_copy(box):
     node.gluster(*remove)
 
 
+def lose_write_back(volume, disk, brick):
+    """Makes the disk drop a closed file's data. Only this process learns of that, as if the brick had forgotten it."""
+    volume.node.gluster("volume", "heal", "vol", "disable")
+    mount = volume.node.mount(volume.node, "vol")
+    (mount / "file").write_bytes(os.urandom(1 << 20))
+    mount.unmount()
+    disk.fail_writeback()
+    assert run(["sync", "--data", brick / "file"], check=False).returncode != 0
+    disk.restore_writeback()
+
+
+@for_kinds("running", "killed", "restarted")
+def a_brick_with_an_unnoticed_write_back_error_is_no_good_copy(box, kind):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "replica2")
+    lose_write_back(volume, volume.disks[1], volume.bricks[1])
+    if kind != "running":
+        volume.kill_brick(index=1)
+    if kind == "restarted":
+        volume.start("force")
+    remove = ("volume", "remove-brick", "vol", "replica", "1", volume.brick_name(), "force")
+    for _ in range(2):  # the kernel reports the error only once
+        assert "cannot do without" in refusal(node, *remove)
+    volume.start("force")
+    heal(volume)
+    node.gluster(*remove)
+    volume.disks[1].drop_cached_data()
+    assert (volume.bricks[1] / "file").read_bytes() == (volume.brick / "file").read_bytes()
+
+
+def test_a_node_is_needed_while_another_has_an_unnoticed_write_back_error(box):
+    first, _, _ = nodes = make_pool(box, 3)
+    disks = [LoopDisk(box, "xfs") for _ in nodes]
+    volume = DiskVolume(first, "vol", *(disk.path / "brick" for disk in disks))
+    names = (f"{node.address}:{brick}" for node, brick in zip(nodes, volume.bricks))
+    first.gluster("volume", "create", "vol", "replica", "3", *names, "force")
+    first.gluster("volume", "start", "vol")
+    wait_until_ok(first, first)
+    lose_write_back(volume, disks[1], volume.bricks[1])
+    assert ("brick-unverified", "vol") in obstacles(first, first)
+
+
 @timeout(180)
 def test_the_state_files_of_a_brick_are_not_deleted_files(box):
     node = box.node()
