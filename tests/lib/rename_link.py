@@ -10,6 +10,7 @@ import time
 ADDRESS = "10.98.0.254"  # of the test itself, on the network of its nodes
 OPTIONS = [("client.near-links", "off"), ("network.checksums", "off")]  # the volume must use plain records on TCP
 _RENAME = struct.pack(">III", 1298437, 400, 8)  # the program, its version and the procedure
+UNLINK = struct.pack(">III", 1298437, 400, 5)
 
 
 class RenameLink:
@@ -18,6 +19,7 @@ class RenameLink:
     def __init__(self, address, brick_port, seed):
         self.share_withheld = self.delay_s = 0
         self.withheld = []
+        self.withheld_call = _RENAME
         self._address, self._brick_port = address, brick_port
         self._random = random.Random(seed)
         self._connections = []
@@ -61,7 +63,7 @@ class RenameLink:
             try:
                 while header := stream.read(4):
                     request = stream.read(int.from_bytes(header, "big") & 0x7FFFFFFF)
-                    if request[12:24] == _RENAME and self._random.random() < self.share_withheld:
+                    if request[12:24] == self.withheld_call and self._random.random() < self.share_withheld:
                         self.withheld.append(request)
                     else:
                         time.sleep(self.delay_s if request[12:24] == _RENAME else 0)
