@@ -234,7 +234,7 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
   return Void{};
 }
 
-/// The first request does not block, so that inquire() can tell a daemon from a silent thin arbiter.
+/// The first request does not block, so that inquire() can tell a daemon from a silent link.
 Result<Void> ThinArbiter::take_notify_lock() {
   Result<Void> locked = file_.lock(own_lock_, LockCmd::setlk);
   if (!locked && locked.error() == Errno::again) {
