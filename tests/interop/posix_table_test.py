@@ -5,7 +5,9 @@ from lib.case import timeout
 
 
 def _different_rows(box, expected, server, client):
-    _, mount = box.mounted_volume("acl", server=server, client=client)
+    # With GlusterFS's open-behind, a stat right after a close sometimes fails with EBADFD, on its own bricks too.
+    options = [("performance.open-behind", "off")] if client is box.theirs else []
+    _, mount = box.mounted_volume("acl", options, server=server, client=client)
     return {row for row, *_ in compare.differences(expected, compare.answers_of(mount.path, quick=True))}
 
 
