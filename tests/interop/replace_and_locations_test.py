@@ -11,8 +11,8 @@ UNSUPPORTED = errno.errorcode[errno.EOPNOTSUPP]
 
 def test_replace_is_refused_and_locations_are_answered(box):
     server, host = box.node(box.theirs), box.node(box.ours, glusterd=False)
-    for name, form in (("plain", ()), ("replicated", ("replica", "3"))):
-        volume = Volume.create(server, name, form=form, bricks=3)
+    for name, form, bricks in (("plain", (), 3), ("replicated", ("replica", "3"), 3), ("sets", ("replica", "3"), 6)):
+        volume = Volume.create(server, name, form=form, bricks=bricks)
         mount = host.mount(server, name, "entry-timeout=0,attribute-timeout=0")
         files = {f"file{number}": f"text {number}" for number in range(6)}
         for file, text in files.items():

@@ -62,10 +62,13 @@ struct RenameFops::FileRename {
     request.from.inode = inode;
     request.to.inode = victim_inode;
     request.xdata.erase(s3_keys::durable_name);
-    // The condition was checked under the locks, and SC has nothing to check it against.
-    if (source != hashed && reserved_on()) request.xdata.erase(replace_condition::key);
+    if (drops_condition()) request.xdata.erase(replace_condition::key);
     if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;
+  }
+  /// The condition was checked under the locks, and SC has nothing to check it against.
+  bool drops_condition() const {
+    return op.xdata.contains(replace_condition::key) && source != hashed && reserved_on();
   }
   Child victim() const { return *to.cached; }  ///< DC.
   bool replaces_elsewhere() const { return replaces() && victim() != source; }
@@ -396,7 +399,7 @@ Result<Void> RenameFops::prepare(Call& call, const FileRename& job, Attempt& att
                    .subvolume = child_name(job.source),
                    .has_flag = migration_state(job.from.stat, job.from.xdata).is_ordinary()});
   if (job.replaces()) record.set_victim(job.to.stat);
-  Result<Void> marked;
+  Result<Void> marked, supported;
   Result<Iatt> linkto = Iatt{};
   Nursery nursery;
   if (job.replaces_elsewhere())
@@ -409,12 +412,22 @@ Result<Void> RenameFops::prepare(Call& call, const FileRename& job, Attempt& att
       linkto = linkto_.make_linkto(call, job.replaces() ? job.old_name : job.new_name, job.hashed,
                                    job.source, job.from.stat);
     });
+  // Bricks without the conditional rename must refuse it, although step 2 lacks the condition.
+  if (job.drops_condition())
+    nursery.spawn([&] {
+      Call root = as_root(call);
+      Lookup look{.loc = job.new_name};
+      look.xdata.set_gfid(replace_condition::key, Gfid::null());
+      const Result<Lookup::Reply> found = at(job.source, root, look);
+      if (!found && found.error() == Errno::opnotsupp) supported = std::unexpected(found.error());
+    });
   // Only the record can decide between two files of one name.
   const Result<Void> stored =
       job.replaces_elsewhere()
           ? recovery_.store_on(call, record, job.inode, job.source, std::move(flag))
           : recovery_.store(call, record, job.inode, {job.source}, std::move(flag));
   nursery.join();
+  TRY_VOID(supported);
   TRY_VOID(stored);
   TRY_VOID(marked);
   TRY_VOID(linkto);
