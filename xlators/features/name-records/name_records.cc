@@ -284,9 +284,12 @@ template <class F>
 Result<typename F::Reply> NameRecords::change_attributes(Call& call, F& op) {
   const Inode* inode = target_inode(op);
   const Gfid object = inode != nullptr ? inode->gfid() : Gfid::null();
+  const bool may_be_directory = inode != nullptr && inode->type() != S_IFREG;
   Result<typename F::Reply> reply = serve(call, op);
   ++attribute_changes_;
   if (reply) TRY_VOID(table_.save_attributes(object));
+  // A start would take a removal that has ended for pending, and restore the old attributes.
+  if (reply && may_be_directory) TRY_VOID(table_.flush());
   return reply;
 }
 

@@ -231,6 +231,24 @@ TEST_P(AtomicNamesTest, ARolledBackDirectoryKeepsAChangeThatRacedWithItsRemoval)
   });
 }
 
+TEST_P(AtomicNamesTest, ARestartDoesNotUndoAChangeThatFollowsAFailedRemoval) {
+  run_with_files([&](App& a, App& b) {
+    const Loc directory = a.at("d");
+    Rmdir removal{.loc = entry(a, "d")};
+    tap(a, 0).failing_fop = Ipc::name;  // a notice would make the brick write its log
+    Xlator* set = &tap(a, 0);
+    while (set->children().size() < 2) set = set->parents().front();
+    Call call;
+    EXPECT_EQ(set->fop(call, removal).error(), Errno::notempty);
+    a.send(Setattr{.loc = directory, .stbuf = {.mode = 0700}, .valid = setattr_valid::mode});
+    stop_brick(0);
+    start_brick(0);
+    this_fiber::sleep_for(15s);
+    EXPECT_EQ(b.stat("d").mode, S_IFDIR | 0700U);
+    EXPECT_EQ(total("rollbacks"), 0U);
+  });
+}
+
 TEST_P(AtomicNamesTest, RenamesOfDirectoriesWithinTheirParentsDoNotWaitForEachOther) {
   run_with_files([&](App& a, App& b) {
     for (const char* path : {"d/one", "e", "e/one"}) a.mkdir(a.name(path));
