@@ -107,8 +107,8 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
   began_at_ = last_use = group_.lane().now();
   const bool has_quorum = replicas_.has_quorum(lock_.call, inode(), members(),
                                                group_.up() - members() - outcome.refused);
-  if (!has_quorum && !outcome.unreachable.empty() && outcome.lacking.empty())
-    group_.seek_quorum(members());
+  const bool has_lost_child = !outcome.unreachable.empty() || members() != locked_;
+  if (!has_quorum && has_lost_child && outcome.lacking.empty()) group_.seek_quorum(members());
   Result<Void> begun = check_there(outcome.lacking);
   // Bricks reject the descriptor if it has lost a POSIX lock, which no reconnection can change.
   // A brick that merely lacks the file accepts the descriptor again after heal.

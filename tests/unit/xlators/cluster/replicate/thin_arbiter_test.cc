@@ -44,6 +44,31 @@ TEST_F(ThinArbiterTest, ALockIsGrantedIfABrickFailsDuringTheRequest) {
                             [&](SimGroup& group) { lock_while_brick_fails(group, failing); }));
 }
 
+/// After a refusal, the client locks one brick after the other.
+void lose_brick_that_has_granted(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  GroupTest::settle();
+  int requests = 0;
+  SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+    if (fop != Finodelk::name || ++requests > 2) return Errno::ok;
+    if (requests == 1) return Errno::again;
+    group.stop(0);
+    this_fiber::sleep_for(std::chrono::milliseconds(10));
+    return Errno::ok;
+  };
+  EXPECT_TRUE(client.send(Fsync{.fd = fd}) && client.write(fd, 0, "new"));
+  EXPECT_FALSE(group.is_up(0));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AWriteSucceedsIfABrickFailsAfterItHasGrantedTheLock) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_brick_that_has_granted));
+}
+
 /// The holder loses the first brick while it cannot have that brick recorded as stale.
 void lose_lock_on_one_brick(SimGroup& group) {
   const auto holder_graph = group.start_client();
