@@ -415,8 +415,8 @@ ChildSet Healer::still_good(Call& call, const FdPtr& fd, const DataPlan& plan) {
 }
 
 /// Reads from the source; what that cannot read comes from the spares, and the file is marked for
-/// repair. Suspends.
-/// errors  as read_from_any
+/// repair. A peer's bytes can differ from the source's, so the source gets them too. Suspends.
+/// errors  again: the source has rejected them · as read_from_any
 Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
   const ChildSet source = ChildSet::of(plan.source);
   Result<Payload> data = read_from_any(call, fd, source, part);
@@ -424,7 +424,13 @@ Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& p
   mark_fault(group_, fd->inode(), ChangeType::data,
              look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
   const ChildSet spares = (plan.spares - source) & still_good(call, fd, plan);
-  return spares.empty() ? data : read_from_any(call, fd, spares | source, part);
+  if (!spares.empty()) data = read_from_any(call, fd, spares | source, part);
+  if (!data || data->empty() || (spares & plan.peers).empty()) return data;
+  const auto stored =
+      group_.wind(plan.source, call, Write{.fd = fd, .offset = part.offset, .data = *data});
+  if (stored && stored->written == data->size()) return data;
+  blame_unless_last(group_, replicas_, fd->inode(), source);
+  return group_.raise(Errno::again, "the source can neither read nor rewrite a part of the file");
 }
 
 /// The parts of a block that must be copied. GlusterFS's bricks checksum only the whole block.

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <string>
 #include <string_view>
 
@@ -118,6 +119,40 @@ void heal_label_after_failure(SimGroup& group) {
 TEST_F(InterruptedChange, AHealThatFailsOnAnUnblamedReplicaIsRepeated) {
   for (const std::size_t bricks : {2U, 3U})
     REQUIRE_BRICKS(simulate(1, {.bricks = bricks}, heal_label_after_failure));
+}
+
+/// The interrupted write has reached one replica, whose sector is unreadable until heal writes.
+void heal_from_unreadable_source(SimGroup& group, std::size_t bad) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "old");
+  SimGroup::gate(*graph, bad).after = [](std::string_view fop) {
+    return fop == Write::name ? Errno::notconn : Errno::ok;
+  };
+  fail_on(*graph, 1 - bad, Write::name, Errno::notconn);
+  EXPECT_FALSE(client.write(open_file(client, "f"), 0, "new"));
+  graph->stop();
+  const auto daemon = GroupTest::start_daemon(group);
+  bool has_written = false;
+  for (const std::size_t brick : {0U, 1U})
+    SimGroup::gate(*daemon, brick).on_bytes = [&, brick](std::string_view fop, auto, auto) {
+      has_written |= fop == Write::name;
+      return brick == bad && !has_written ? Errno::io : Errno::ok;
+    };
+  this_fiber::sleep_for(std::chrono::seconds(30));
+  daemon->stop();
+  std::string first, second;
+  std::ifstream(group.path(0) + "/f") >> first;
+  std::ifstream(group.path(1) + "/f") >> second;
+  EXPECT_TRUE(first == "old" || first == "new") << first;
+  EXPECT_EQ(first, second);
+}
+
+TEST_F(InterruptedChange, TheSourceGetsWhatHealHasReadFromAPeerInItsPlace) {
+  for (const std::size_t bad : {0U, 1U})
+    REQUIRE_BRICKS(simulate(1, {.bricks = 2},
+                            [&](SimGroup& group) { heal_from_unreadable_source(group, bad); }));
 }
 
 /// Only the arbiter has the current names, and the brick that could serve them rejects its heal.
