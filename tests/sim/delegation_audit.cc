@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "protocol/cluster/superseded.h"
+
 namespace ashlar::sim {
 
 using namespace std::chrono_literals;
@@ -22,6 +24,7 @@ void DelegationLedger::restarted() {
 void DelegationLedger::renewing(const Call& call, const Dict& request) {
   Holder& holder = holder_of(call);
   if (const auto name = request.get_text(holder_name_key)) holder.name = *name;
+  holder.sends_older_log |= request.contains(generation::holder_key);
   if (request.contains(delegation::last_key)) {
     holder.grants.clear();
     // The reply to a listing that is still under way may report a grant, which has no lease.
@@ -71,12 +74,18 @@ void DelegationLedger::listed(const Gfid& directory, bool is_first,
     if (entry.name != ".." && entry.stat.is_valid()) entries_[directory].insert(entry.stat.gfid);
 }
 
+/// The next graph of a client sends the log of its predecessor under that graph's delegations.
+bool DelegationLedger::Holder::acts_for(const Holder& other) const {
+  const std::string_view client = std::string_view(name).substr(0, name.find('/') + 1);
+  return this == &other || (sends_older_log && !client.empty() && other.name.starts_with(client));
+}
+
 void DelegationLedger::passed(const Call& call, const Access& access) {
   const Holder* sender = &holder_of(call);
   for (const auto& [name, holder] : holders_)
     for (const auto& [id, grant] : holder.grants)
       for (const Gfid& gfid : access.objects)
-        if (&holder != sender && grant.usable_until > lane_.now() &&
+        if (!sender->acts_for(holder) && grant.usable_until > lane_.now() &&
             (access.is_change || grant.is_write) && grant.objects.contains(gfid))
           trace_.wrong("{} of {} by process {} passes delegation {} of {}", access.fop,
                        gfid.text().substr(0, 8), call.pid, id, name);

@@ -60,6 +60,9 @@ class DelegationLedger {
     /// The end of the lease when a RENEW first reported each recall. That reply can overtake the
     /// listing which reports the grant.
     std::map<delegation::Id, Nanos> recalled;
+    bool sends_older_log = false;
+
+    bool acts_for(const Holder& other) const;
   };
 
   Holder& holder_of(const Call& call);
