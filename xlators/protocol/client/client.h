@@ -246,7 +246,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::string why_lost_ = "the first attempt is under way";
   /// The latest ones that any brick has reported.
   generation::Generation newest_generation_, overdue_generation_;
-  /// The latest one that a handshake has reported first. No rebalance has waited for this client.
+  /// The latest one that a handshake has reported. Other clients have not waited for this one.
   generation::Generation missed_generation_;
   Nanos volfile_due_{0};
   Condition generation_changed_;

@@ -46,6 +46,14 @@ Payload payload_of(const F& op) {
 template <class F>
 constexpr bool changes_data = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
+/// Whether the request is part of a change that is wrong if it leaves out a subvolume.
+template <class F>
+bool needs_all_subvolumes(const F& op) {
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>) return op.dict.contains(keys::dht_layout);
+  if constexpr (std::same_as<F, Rename>) return op.to.inode && op.to.inode->is_dir();
+  return std::same_as<F, Rmdir>;
+}
+
 template <class F>
 concept InternalLock = AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>;
 
@@ -406,10 +414,9 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   TRY_VOID(await_volfile());
   // Such a graph cannot see the names on a new brick, and takes that brick's range for a hole.
   if (EntryWriteOrPut<F> && is_outdated_) return outdated();
-  if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
-    if (op.dict.contains(keys::dht_layout) &&
-        (is_outdated_ || own_generation().is_superseded_by(missed_generation_)))
-      return outdated();
+  if (needs_all_subvolumes(op) &&
+      (is_outdated_ || own_generation().is_superseded_by(missed_generation_)))
+    return outdated();
   // The caller may have learned about the brick on an earlier connection, or from another brick.
   if constexpr (std::same_as<F, Write>) {
     if (!accepts_relay_ && op.xdata.contains(relay::token)) return raise(relay::failed);

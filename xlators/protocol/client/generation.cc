@@ -16,7 +16,7 @@ void ProtocolClient::learn_generation(const Dict& notice, bool is_handshake) {
   graph().notify_top(*this, report);
   for (ProtocolClient* leaf : all_bricks()) {
     const bool is_news = leaf->newest_generation_.advance_to(newer);
-    if (is_news && is_handshake) leaf->missed_generation_ = newer;
+    if (is_handshake) leaf->missed_generation_.advance_to(newer);
     if (is_news && !leaf->is_outdated_) leaf->volfile_due_ = lane().now() + generation::grace;
     if (!own_generation().is_superseded_by(overdue)) continue;
     leaf->overdue_generation_.advance_to(overdue);

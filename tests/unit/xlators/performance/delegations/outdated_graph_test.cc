@@ -58,6 +58,14 @@ class OutdatedGraphTest : public VolumeTest, public testing::WithParamInterface<
     EXPECT_TRUE(writer.graph().reconfigure(spec));
     EXPECT_EQ(time_of(last_changes), 0s);
   }
+  /// The bricks change, and the client loses a connection before the change is overdue.
+  void reconnect_during_change(const std::string& client) {
+    generation_ = "2-b";
+    set_brick_option("storage.reserve", "0");
+    this_fiber::sleep_for(1s);
+    network.cut(volume.bricks.front().host + "@" + client);
+    this_fiber::sleep_for(5s);
+  }
   void switch_graphs(App& writer) {
     const App next = mount("next", "write");
     EXPECT_TRUE(forward_changes_during(writer.graph(), next.graph(), [&]() -> Result<Void> {
@@ -169,6 +177,23 @@ TEST_P(OutdatedGraphTest, ReportsTheChangesOfFilesThatItCannotFind) {
 
 using OutdatedDistributeTest = OutdatedGraphTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, OutdatedDistributeTest, testing::Values("3"));
+
+/// Its locks were gone, so another client may have given the directory a range on a new brick.
+TEST_P(OutdatedDistributeTest, AClientThatHasReconnectedRemovesNoDirectory) {
+  with_writer([&](App&) {
+    App late = mount("late", "off");
+    const InodePtr parent = late.mkdir(late.name("p"));
+    const auto make = [&](const char* name) {
+      return Loc::of(parent, name, late.mkdir(Loc::of(parent, name)));
+    };
+    const Loc first = make("a"), second = make("b"), third = make("c");
+    reconnect_during_change("late");
+    EXPECT_FALSE(late.attempt(Rmdir{.loc = first}));
+    EXPECT_FALSE(late.attempt(Rename{.from = second, .to = third}));
+    late.create(late.name("p/file"), "content");
+    EXPECT_EQ(mount("next", "off").names("p"), (std::vector<std::string>{"a", "b", "c", "file"}));
+  });
+}
 
 /// A rebalance has given all ranges to new bricks, where another client may have taken the name.
 TEST_P(OutdatedDistributeTest, AChangeDoesNotTakeBackTheRangeOfANewBrick) {
