@@ -498,7 +498,8 @@ class Transaction {
       if (attempt_->observe(answers)) return decide(answers, ok, behind);
     if (!failed(answers).empty()) {
       const auto [outcome, refusers, error] = judge_failure(group_, answers, [&](ChildSet alike) {
-        return !DataChange<F> && alike.size() * 2 > voters() && is_quorum(alike);
+        const bool is_undisputed = (ok | behind) - failed_with(answers, Errno::notconn) == alike;
+        return !DataChange<F> && (is_undisputed || alike.size() * 2 > voters()) && is_quorum(alike);
       });
       const bool is_certain = outcome == FailedChange::Outcome::unchanged;
       // A copy can fail in the middle of its range, and at another place on each child.
@@ -733,6 +734,8 @@ class Transaction {
       const Iatt& stat = (*answers[having.front()])->stat;
       if (!is_new_object(op_, stat)) return Void{};
       const ChildSet recorded = blame_for_new(group_, call_, stat, having, lacking);
+      // Another client may have rolled this change back. Other changes still need the shared lock.
+      if (!seek_quorum(recorded)) return group_.raise(Errno::notconn);
       for (auto& ref : refs_) ref.held->exclude(having - recorded);
     }
     return Void{};
