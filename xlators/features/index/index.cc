@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "protocol/bitrot.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/cluster/heal_stamp.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/whole_commit.h"
@@ -23,7 +24,6 @@ constexpr std::string_view own_prefix = "glusterfs.xattrop_";
 
 /// The start of the range that replicate locks for a metadata change.
 constexpr std::int64_t metadata_start = std::numeric_limits<std::int64_t>::max() - 1;
-constexpr std::string_view one_metadata_change("\0\0\0\0\0\0\0\1\0\0\0\0", 12);
 
 static_assert(index_keys::lists.size() == index_kinds);
 constexpr IndexKind kind_of(std::size_t place) { return static_cast<IndexKind>(place); }
@@ -45,14 +45,6 @@ bool raises(const DictValue& counters, bool is_64) {
 
 std::string both(const std::string& first, const std::string& second) {
   return first + ',' + second;
-}
-
-/// Whether an xattrop reports an interrupted change of data or attributes. Unlike a pre-op, it has
-/// only the dirty xattr. It adds zero if a pre-op has raised the counter already.
-bool reports_interruption(const Dict& operands, KeyName dirty) {
-  const std::optional<std::string_view> added = operands.get_bytes(dirty);
-  return added && operands.size() == 1 &&
-         (*added == one_metadata_change || added->find_first_not_of('\0') == added->npos);
 }
 
 }  // namespace
@@ -124,7 +116,7 @@ Result<Void> Index::link_deferred_entries() {
 }
 
 /// Makes the objects dirty whose metadata was locked when the previous process ended. A full brick
-/// must still start, so failures are only logged. Suspends.
+/// must still start, so it postpones what fails. Suspends.
 void Index::flag_held_locks() {
   const std::string path = options_.base + "/held-locks";
   const Result<std::vector<Gfid>> left = offload([&] { return held_locks_.open(path); });
@@ -135,18 +127,16 @@ void Index::flag_held_locks() {
         left.error().detail, describe(left.error().code));
     return;
   }
+  std::vector<std::pair<Xattrop, Error>> failed;
   for (const Gfid& gfid : *left) {
     Call call{.pid = pids::translator};
-    Xattrop op{.loc = Loc::of(inodes().intern(gfid))};
-    op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
-    const Result<Xattrop::Reply> flagged = fop(call, op);
-    if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
-      log_.warning(
-          "cannot flag <gfid:{}> for heal after the brick stopped during a change: {}; run "
-          "\"gluster volume heal VOLNAME full\"",
-          gfid.text(), describe(flagged.error()));
+    Xattrop mark{.loc = Loc::of(inodes().intern(gfid))};
+    mark.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+    Xattrop op = mark;
+    if (const auto flagged = fop(call, op); !flagged) failed.emplace_back(mark, flagged.error());
   }
   held_locks_.start();
+  for (const auto& [mark, cause] : failed) postpone_mark(mark, cause);
 }
 
 void Index::release_deferred(IndexedInode& state) {
@@ -214,7 +204,7 @@ Result<Symlink::Reply> Index::fop(Call& call, Symlink& op) { return pass_creatio
 // --- xattrop ------------------------------------------------------------------------------------
 
 Result<Xattrop::Reply> Index::fop(Call& call, Xattrop& op) {
-  return with_recovery_state(op, [&] { return track(call, op, op.loc.inode); });
+  return pass_xattrop(call, op, op.loc.inode);
 }
 
 /// A new file has no index entries, which spares later attempts to remove one. If it is created
@@ -288,12 +278,16 @@ Result<XdataReply> Index::pass_lock(Call& call, F& op, const InodePtr& inode) {
   const bool is_unlock = op.flock.type == Flock::unlock;
   if (is_unlock) held_locks_.remove(gfid, call.lk_owner);
   Result<XdataReply> reply = next(call, op);
-  if (reply && !is_unlock && !held_locks_.add(gfid, call.lk_owner))
+  if (reply && !is_unlock) record_metadata_lock(gfid, call.lk_owner);
+  return reply;
+}
+
+void Index::record_metadata_lock(const Gfid& gfid, const LkOwner& owner) {
+  if (!held_locks_.add(gfid, owner))
     log_.warning(
         "cannot record the lock of <gfid:{}> in held-locks; self-heal may miss its change if all "
         "replicas stop now",
         gfid.text());
-  return reply;
 }
 
 Result<Inodelk::Reply> Index::fop(Call& call, Inodelk& op) {
@@ -305,8 +299,7 @@ Result<Finodelk::Reply> Index::fop(Call& call, Finodelk& op) {
 }
 
 Result<Fxattrop::Reply> Index::fop(Call& call, Fxattrop& op) {
-  return with_recovery_state(op,
-                             [&] { return track(call, op, op.fd ? op.fd->inode() : InodePtr()); });
+  return pass_xattrop(call, op, op.fd ? op.fd->inode() : InodePtr());
 }
 
 /// A failed write-back damages the copy. The caller may die before it has blamed the brick, or may
@@ -357,6 +350,28 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
   return plan;
 }
 
+/// Whether an xattrop reports an interrupted change of data or attributes. Unlike a pre-op, it has
+/// only the dirty xattr. It adds zero if a pre-op has raised the counter already.
+bool Index::reports_interruption(const Dict& operands) {
+  const std::optional<std::string_view> added = operands.get_bytes(afr_dirty);
+  return added && operands.size() == 1 &&
+         (*added == one_metadata_change || added->find_first_not_of('\0') == added->npos);
+}
+
+template <class F>
+Result<DictReply> Index::pass_xattrop(Call& call, F& op, const InodePtr& inode) {
+  const auto send = [&] { return track(call, op, inode); };
+  if (!op.xdata.erase(late_mark::key) || !inode) return with_recovery_state(op, send);
+  if (op.dict.empty()) {
+    if (!dirty_.includes(afr_dirty.text)) return DictReply{};
+    op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+  }
+  Xattrop mark{.loc = Loc::of(inode), .flags = op.flags, .dict = op.dict, .xdata = op.xdata};
+  Result<DictReply> reply = with_recovery_state(op, send);
+  if (!reply) postpone_mark(std::move(mark), reply.error());
+  return reply;
+}
+
 /// cost  1 syscall for each entry that is added or removed; 1 fsync when a blame begins
 template <class F>
 Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
@@ -377,7 +392,7 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   // No unlock follows when features/locks flags the object of a client that has disconnected.
   const bool is_abandoned =
       call.pid == pids::translator && op.dict.get_bytes(afr_dirty) == one_metadata_change;
-  const bool is_interrupted = reports_interruption(op.dict, afr_dirty);
+  const bool is_interrupted = reports_interruption(op.dict);
   Result<DictReply> reply = next(call, op);
   if (!reply) return reply;
   if (is_abandoned) held_locks_.remove_all(keep->gfid());

@@ -105,6 +105,7 @@ class Index final : public Xlator {
 
  private:
   static constexpr KeyName afr_dirty{"trusted.afr.dirty"};
+  static constexpr std::string_view one_metadata_change{"\0\0\0\0\0\0\0\1\0\0\0\0", 12};
   static constexpr std::size_t pending_index = 0, dirty_index = 1;
 
   /// The effect of one xattrop on the index, by kind (`pending`, `dirty`).
@@ -124,6 +125,7 @@ class Index final : public Xlator {
   Result<Void> make_directories();
   Result<Void> link_deferred_entries();
   void flag_held_locks();
+  void record_metadata_lock(const Gfid& gfid, const LkOwner& owner);
   template <class F>
   Result<XdataReply> pass_lock(Call& call, F& op, const InodePtr& inode);
   template <class F>
@@ -133,6 +135,9 @@ class Index final : public Xlator {
   void index_before_unlock(const InodePtr& file, const Flock& range);
   void release_deferred(IndexedInode& state);
   Plan plan_of(XattropFlags flags, const Dict& operands, const Dict& xdata) const;
+  static bool reports_interruption(const Dict& operands);
+  template <class F>
+  Result<DictReply> pass_xattrop(Call& call, F& op, const InodePtr& inode);
   template <class F>
   Result<DictReply> track(Call& call, F& op, const InodePtr& inode);
   /// Whether the xattrop took a counter that blames a replica from zero.
@@ -175,7 +180,7 @@ class Index final : public Xlator {
     op.xdata.erase(keys::link_count);
     Result<typename F::Reply> reply = next(call, op);
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
-    const bool needs_heal = counts_.front() > 0 || !interrupted_.empty();
+    const bool needs_heal = counts_.front() > 0 || !interrupted_.empty() || !late_marks_.empty();
     xdata.set_int(keys::link_count, needs_heal || recovery_.unverified_since() ? 1 : 0);
     return reply;
   }
@@ -183,6 +188,10 @@ class Index final : public Xlator {
   Result<std::uint64_t> recount(std::size_t kind);
   /// Recounts a short index. For a long one it returns the cached count, and starts a recount.
   Result<std::uint64_t> current_count(std::size_t kind);
+
+  // late_marks.cc
+  void postpone_mark(Xattrop mark, const Error& cause);
+  void store_late_marks();
 
   // damage.cc
   void list_damage();
@@ -207,6 +216,8 @@ class Index final : public Xlator {
   HeldLocks held_locks_;
   /// The entries of `dirty` that are left from an interrupted change of data or attributes.
   std::set<Gfid> interrupted_;
+  /// The marks that are not stored yet, by their object and their content.
+  std::map<std::pair<Gfid, std::string>, Xattrop> late_marks_;
   Recovery recovery_{lane(), log_};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.

@@ -6,6 +6,7 @@
 // client's lock, and sets the dirty xattr on the locked object. The self-heal daemon then checks
 // the object, and usually finds nothing to repair.
 #include "core/connected_client.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/disperse_keys.h"
@@ -122,6 +123,7 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
   nursery_.spawn([this, top, batch = flagging_.insert(flagging_.end(), std::move(xattrops))] {
     for (Xattrop op : *batch) {
       Call call = own_call();
+      op.xdata.set_int(late_mark::key, 1);
       const Result<Xattrop::Reply> flagged = top->fop(call, op);
       if (!flagged && flagged.error() != Errno::noent && flagged.error() != Errno::stale)
         log_.warning(

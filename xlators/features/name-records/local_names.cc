@@ -8,6 +8,7 @@
 
 #include "core/reached.h"
 #include "protocol/brick/held_files.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/brick/salvage.h"
 #include "protocol/fops/gone.h"
 #include "protocol/recovery_keys.h"
@@ -85,8 +86,19 @@ Result<Void> LocalNames::roll_back(const Undo& undo, const ClientPtr& owner) con
   TRY(Iatt found, look_up(effect.name));
   if (!found.gfid.is_null() && found.gfid == effect.after)
     TRY_VOID(withdraw(call, effect, std::exchange(found, {})));
-  if (undo.directory) return restore_directory(call, effect, *undo.directory);
-  return undo.removes_file() && found.gfid.is_null() ? restore_file(call, effect) : Void{};
+  if (undo.directory) TRY_VOID(restore_directory(call, effect, *undo.directory));
+  if (undo.removes_file() && found.gfid.is_null()) TRY_VOID(restore_file(call, effect));
+  if (undo.removes_file()) mark_ctime(call, effect.before);
+  if (!effect.after.is_null() && effect.created_type == 0) mark_ctime(call, effect.after);
+  return Void{};
+}
+
+/// The object keeps the ctime of the change, because caches rely on a ctime that never goes back.
+/// Heal therefore gives it to the other replicas. Disperse compares the times in each lookup.
+void LocalNames::mark_ctime(Call call, const Gfid& object) const {
+  Xattrop mark{.loc = Loc::of(owner_.inodes().intern(object)), .xdata = late_mark::request()};
+  // features/index logs a failure and repeats the request.
+  static_cast<void>(send_to(*owner_.children().front(), std::move(mark), std::move(call)));
 }
 
 Result<Void> LocalNames::withdraw(Call call, const Effect& effect, const Iatt& object) const {

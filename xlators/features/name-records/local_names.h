@@ -28,6 +28,7 @@ class LocalNames {
   Loc loc_of(const Name& name) const;
   Result<SavedDirectory> save_directory(const Iatt& stat) const;
   Result<Void> withdraw(Call call, const Effect& effect, const Iatt& object) const;
+  void mark_ctime(Call call, const Gfid& object) const;
   Result<Void> restore_file(Call call, const Effect& effect) const;
   Result<Void> restore_directory(Call call, const Effect& effect,
                                  const SavedDirectory& saved) const;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "protocol/brick/late_mark.h"
 #include "protocol/compound_steps.h"
 
 namespace ashlar::cluster {
@@ -61,10 +62,10 @@ std::optional<Answers<Setattr>> SetattrWithLock::take_answers(ChildSet members) 
 void SetattrWithLock::finish(bool has_succeeded, const Dict& dirty) {
   if (!guard_) return;
   BrickLock& guard = *guard_;
-  // A brick that fails here has lost its connection, and so flags the object by itself.
+  // A brick that fails here flags the object by itself, after a disconnect or once it has room.
   if (!has_succeeded)
     (void)group_.ask_all<Xattrop>(group_.up(), [&](std::size_t child) {
-      return update_counters(group_, child, guard, dirty, {}, false);
+      return update_counters(group_, child, guard, dirty, late_mark::request(), false);
     });
   unlock(group_, guard, guarded_);
 }

@@ -5,6 +5,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/compound_keys.h"
 #include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/change_outcome.h"
@@ -448,8 +449,8 @@ void HeldLock::leave_in_doubt(ChangeType type) {
   if (dirty.is_zero()) return;
   Dict counters;
   counters.set_bytes(keys::dirty, encode(dirty));
-  // A brick that fails here is down, which leads to heal too.
-  (void)xattrop(members(), counters, {});
+  // A brick that fails here repeats the request, or is down, which leads to heal too.
+  (void)xattrop(members(), counters, late_mark::request());
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
 }

@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
 #include "core/invariant.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound/rmdir_steps.h"
 #include "protocol/compound_keys.h"
@@ -329,14 +330,14 @@ void HeldLock::leave_in_doubt() {
   Dict counters = group_.names().zeros();
   group_.names().set_dirty(counters, Counter::of(type(), 1));
   if (!dirty_on_.contains(targets))
-    dirty_on_ |= succeeded(xattrop(targets - dirty_on_, counters, {}));
+    dirty_on_ |= succeeded(xattrop(targets - dirty_on_, counters, late_mark::request()));
   if (type() == ChangeType::entry && !std::exchange(has_unindexed_name_, false)) return;
   // This makes the bricks report a pending heal. One that has lost the connection does so anyway.
   // On a directory, a count of data makes heal compare all names and not only the indexed ones.
   Dict report;
   group_.names().set_dirty(report,
                            Counter::of(ChangeType::data, type() == ChangeType::entry ? 1 : 0));
-  (void)xattrop(targets, report, {});
+  (void)xattrop(targets, report, late_mark::request());
 }
 
 // --- Post-op -------------------------------------------------------------------------------------

@@ -8,8 +8,10 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
@@ -196,6 +198,102 @@ void create_on_full_bricks(SimGroup& group) {
 TEST_F(InterruptedChange, HealFindsANameThatNoBrickCouldIndex) {
   REQUIRE_BRICKS(simulate(1, {.bricks = 2, .options = {{"granular-entry-heal", "on"}}},
                           create_on_full_bricks));
+}
+
+/// While `body` runs, no brick can add an entry to its indices.
+void without_indices(SimGroup& group, const std::function<void()>& body) {
+  std::vector<std::string> paths;
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    paths.push_back(group.path(brick) + "/.glusterfs/indices/" +
+                    (group.is_dispersed() ? "xattrop" : "dirty"));
+  for (const std::string& path : paths) {
+    std::filesystem::rename(path, path + ".away");
+    std::ofstream{path};
+  }
+  body();
+  for (const std::string& path : paths) {
+    std::filesystem::remove(path);
+    std::filesystem::rename(path + ".away", path);
+  }
+}
+
+void label_without_indices(SimGroup& group, bool restarts) {
+  SCOPED_TRACE(fmt::format("dispersed {}, restarts {}", group.is_dispersed(), restarts));
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "content");
+  GroupTest::settle();
+  without_indices(group, [&] {
+    for (const std::size_t brick : {1U, 2U}) fail_on(*graph, brick, "fsetxattr", Errno::nospc);
+    EXPECT_FALSE(client.send(set_label(open_file(client, "f"))));
+    GroupTest::settle();
+    graph->stop();
+    if (restarts) group.stop_all();
+  });
+  if (restarts) group.start_all();
+  GroupTest::settle();
+  heal_all(group);
+  const auto label_size = [&](std::size_t brick) {
+    return ::getxattr((group.path(brick) + "/f").c_str(), "user.label", nullptr, 0);
+  };
+  EXPECT_EQ(label_size(0), label_size(1));
+}
+
+TEST_F(InterruptedChange, HealFindsAChangeThatNoBrickCouldMarkAtFirst) {
+  for (const bool restarts : {false, true})
+    REQUIRE_BRICKS(
+        simulate(1, {}, [&](SimGroup& group) { label_without_indices(group, restarts); }));
+  REQUIRE_BRICKS(
+      simulate(1, {.redundancy = 1}, [](SimGroup& group) { label_without_indices(group, false); }));
+}
+
+/// A failed chmod to the present mode leaves a later ctime on one brick, and no other difference.
+void heal_later_ctime(SimGroup& group, std::size_t reached) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  GroupTest::settle();
+  make_file(client, "f", "content");
+  GroupTest::settle();
+  const FdPtr fd = open_file(client, "f");
+  const auto stat_on = [&](std::size_t brick) {
+    Call call;
+    Lookup look{.loc = Loc::of(fd->inode())};
+    return static_cast<Xlator&>(SimGroup::gate(*graph, brick)).fop(call, look).value().stat;
+  };
+  const Iatt before = stat_on(reached);
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    if (brick != reached) fail_on(*graph, brick, "fsetattr", Errno::notconn);
+  EXPECT_FALSE(client.send(Fsetattr{.fd = fd, .stbuf = before, .valid = setattr_valid::mode}));
+  const FileTime later = stat_on(reached).ctime;
+  EXPECT_GT(later, before.ctime);
+  heal_all(group);
+  for (std::size_t brick = 0; brick < group.size(); ++brick) EXPECT_EQ(stat_on(brick).ctime, later);
+  graph->stop();
+}
+
+TEST_F(InterruptedChange, HealGivesAllReplicasTheLatestCtime) {
+  for (const std::size_t reached : {0U, 2U})
+    REQUIRE_BRICKS(simulate(1, {.has_times = true},
+                            [&](SimGroup& group) { heal_later_ctime(group, reached); }));
+}
+
+TEST_F(InterruptedChange, TheRefusalOfOneOfTwoReplicasStandsIfTheOtherIsLost) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 2}, [](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    settle();
+    make_file(client, "f", "");
+    fail_on(*graph, 0, "fsetxattr", Errno::perm);
+    SimGroup::gate(*graph, 1).after = [](std::string_view fop) {
+      return fop == "fsetxattr" ? Errno::notconn : Errno::ok;
+    };
+    const auto reply = client.send(set_label(open_file(client, "f")));
+    EXPECT_EQ(reply ? Errno::ok : reply.error().code, Errno::perm);
+    graph->stop();
+    heal_all(group);
+    EXPECT_LT(::getxattr((group.path(1) + "/f").c_str(), "user.label", nullptr, 0), 0);
+  }));
 }
 
 TEST_F(InterruptedChange, OnlyTheRefusalOfAQuorumReachesTheApplication) {

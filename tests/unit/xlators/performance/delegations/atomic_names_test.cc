@@ -326,6 +326,46 @@ TEST_P(AtomicNamesTest, AnAbortedCreationIsRepeatedAfterItsSlowBrickHasFailed) {
   });
 }
 
+TEST_P(AtomicNamesTest, AnAbortedCreationDoesNotFailAnotherUnderTheSameLock) {
+  run_with_files([&](App& a, App& b) {
+    use_fast_network();
+    const InodePtr directory = a.mkdir(a.name("shared"));
+    const auto make = [&](const char* name) {
+      EXPECT_TRUE(a.attempt(Mknod{.loc = Loc::of(directory, name), .mode = S_IFREG | 0644}));
+    };
+    const Loc aborted = Loc::of(b.inode(a.stat("shared")), "aborted");
+    for (const char* name : {"1", "2", "3"})
+      make(name);  // the client now locks the whole directory
+    int requests = 0;
+    tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Mknod::name) return;
+      const int number = ++requests;
+      if (number == 2) this_fiber::sleep_for(8s);
+      if (number != 1) return;
+      this_fiber::sleep_for(1s);
+      EXPECT_FALSE(b.attempt(Lookup{.loc = aborted}));
+      stop_brick(last());
+    };
+    Nursery calls;
+    for (const char* name : {"aborted", "other"}) calls.spawn([&, name] { make(name); });
+    calls.join();
+    tap(a, last()).on_request = {};
+    EXPECT_EQ(b.names("shared"), (Names{"1", "2", "3", "aborted", "other"}));
+  });
+}
+
+/// Disperse needs no mark, because each lookup compares the times.
+TEST_P(AtomicNamesTest, ARollbackMarksTheReplicasWhoseCtimeItHasLeftAhead) {
+  run_with_files([&](App& a, App& b) {
+    const std::vector files = {a.stat("d/new").gfid, a.stat("d/old").gfid};
+    interrupt(a, replacement(a));
+    EXPECT_EQ(b.names("d"), (Names{"new", "old"}));
+    const std::string index = volume.bricks[0].path + "/.glusterfs/indices/dirty/";
+    for (const Gfid& file : files)
+      EXPECT_EQ(std::filesystem::exists(index + file.text()), volume.bricks.size() == 3);
+  });
+}
+
 TEST_P(AtomicNamesTest, AChangeThatAnOlderClientHasSeenIsNotRolledBack) {
   run_with_files([&](App& a, App& b) {
     interrupt(a, Mknod{.loc = a.name("d/third"), .mode = S_IFREG | 0644});
