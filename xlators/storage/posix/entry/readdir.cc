@@ -256,6 +256,29 @@ Readdir::Reply find_listed_names(int dirfd, bool is_root, std::string_view list)
   return reply;
 }
 
+/// Adds to the last reply of a listing the names that migrations have removed, if `op` asks.
+void report_removals(RemovalLog& log, const Readdir& op, Nanos now, Readdir::Reply& reply) {
+  const auto period = op.xdata.get_int(removed_names::key);
+  if (period && (reply.at_end || reply.entries.empty()))
+    reply.xdata.set_bytes(removed_names::key,
+                          log.report(op.fd->gfid(), Nanos(*period), now).encode());
+}
+
+/// Erases the entries that were removed before they could be examined, and returns whether there
+/// were any. Without its attributes, a client would take a linkto file for a real one. Suspends.
+/// cost  1 syscall for each entry without attributes
+bool erase_removed(int dirfd, std::vector<DirEntry>& entries) {
+  const auto is_unexamined = [](const DirEntry& entry) {
+    return !entry.stat.is_valid() && entry.name != "." && entry.name != "..";
+  };
+  const auto is_removed = [&](const DirEntry& entry) {
+    struct stat st{};
+    return is_unexamined(entry) && Node::of_name(dirfd, entry.name).stat(st) == Errno::noent;
+  };
+  return std::ranges::any_of(entries, is_unexamined) &&
+         offload_brief([&] { return std::erase_if(entries, is_removed) > 0; });
+}
+
 /// GlusterFS's sharding lists a directory through an fd that it never opened.
 Result<FdPtr> opened(Xlator& storage, Call& call, const FdPtr& fd) {
   if (!fd || !fd->is_anonymous()) return fd;
@@ -305,11 +328,7 @@ Result<Readdir::Reply> Posix::serve(Call& call, Readdir& op) {
       return find_by_ino(st, before);
     });
   Readdir::Reply reply{.entries = std::move(names.entries), .at_end = names.at_end};
-  if (const auto period = op.xdata.get_int(removed_names::key);
-      period && (reply.at_end || reply.entries.empty()))
-    reply.xdata.set_bytes(
-        removed_names::key,
-        removal_log_.report(op.fd->gfid(), Nanos(*period), lane().now()).encode());
+  report_removals(removal_log_, op, lane().now(), reply);
   return reply;
 }
 
@@ -321,11 +340,21 @@ void Posix::repair_handle(Call& call, const Loc& name) {
   (void)lookup_named(call, look);
 }
 
-/// cost  read_names, then examine for each entry; in the thread pool for more than 32 entries
 Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
   TRY(op.fd, opened(*this, call, op.fd));
-  Readdir plain{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};
+  for (std::uint64_t offset = op.offset;;) {
+    TRY(std::optional<Readdirp::Reply> reply, list_with_attributes(call, op, offset));
+    if (reply) return *std::move(reply);
+  }
+}
+
+/// Lists from `offset`, and advances it. Returns nothing if all entries were removed meanwhile,
+/// because an empty reply ends a listing.
+/// cost  read_names, then examine for each entry; in the thread pool for more than 32 entries
+Result<std::optional<Readdirp::Reply>> Posix::list_with_attributes(Call& call, const Readdirp& op,
+                                                                   std::uint64_t& offset) {
+  Readdir plain{.fd = op.fd, .offset = offset, .size = op.size, .xdata = op.xdata};
   TRY(Readdirp::Reply reply, serve(call, plain));
   const Settings& settings = *settings_;
   const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
@@ -392,6 +421,10 @@ Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
     if (op.xdata.contains(keys::open_fd_count) || op.xdata.contains(keys::open_active_fd_count))
       add_fd_counts(op.xdata, inodes().find(entry.stat.gfid).get(), entry.dict);
   }
+  if (!reply.entries.empty()) offset = reply.entries.back().d_off;
+  if (!erase_removed(dirfd, reply.entries)) return reply;
+  if (reply.entries.empty() && !reply.at_end) return std::nullopt;
+  report_removals(removal_log_, plain, lane().now(), reply);
   return reply;
 }
 

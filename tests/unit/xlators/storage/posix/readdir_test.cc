@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/sim_lane.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {
@@ -41,6 +42,37 @@ TEST_F(PosixReaddirTest, AListingForHealRestoresTheHandleOfADirectory) {
     must(Readdirp{.fd = open_dir(root()), .size = 65536});
     EXPECT_TRUE(std::filesystem::is_symlink(handle(gfid)));
   });
+}
+
+/// Each reply has room for one entry, so one that is removed meanwhile would leave it empty.
+TEST_F(PosixReaddirTest, AnEntryThatIsRemovedMeanwhileIsListedWithAttributesOrNotAtAll) {
+  SimLane lane(1);
+  lane.spawn([&] {
+    ASSERT_TRUE(start(lane));
+    for (int round = 0; round < 40; ++round) {
+      const std::string name = "d" + std::to_string(round);
+      const InodePtr directory = mkdir(root(), name);
+      for (const char* file : {"a", "removed", "z"}) create(directory, file);
+      Readdirp op{.fd = open_dir(directory), .size = 300};
+      Nursery beside;
+      beside.spawn([&] {
+        this_fiber::sleep_for(std::chrono::microseconds(25 * round));
+        EXPECT_TRUE(std::filesystem::remove(path(name + "/removed")));
+      });
+      std::set<std::string> seen;
+      for (auto reply = must(op); !reply.entries.empty(); reply = must(op)) {
+        const DirEntry& entry = reply.entries.back();
+        EXPECT_TRUE(entry.stat.is_valid() || entry.name == "..") << round;
+        seen.insert(entry.name);
+        op.offset = entry.d_off;
+      }
+      beside.join();
+      EXPECT_TRUE(seen.contains("a") && seen.contains("z")) << round;
+    }
+    stop();
+    lane.stop();
+  });
+  lane.run();
 }
 
 TEST_F(PosixReaddirTest, SmallPiecesMakeTheWholeDirectory) {
