@@ -202,7 +202,8 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
   const std::uint32_t session = session_;
   if (wanted && !has_counted_) TRY_VOID(check_not_new(*wanted));
   TRY_VOID(file_.find());
-  if (!is_locked_) TRY_VOID(take_notify_lock());
+  const bool has_kept_lock = is_locked_;
+  if (!has_kept_lock) TRY_VOID(take_notify_lock());
   // The lease begins before the request, whose reply proves that the lock was still held.
   const Nanos sent_at = group_.lane().now();
   const std::size_t other = wanted == std::size_t{0} ? 1 : 0;
@@ -217,9 +218,10 @@ Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
     return group_.raise(Errno::io, "it has both bricks recorded as stale");
   }
   lease_ends_ = sent_at + lease_time;
-  // For the vote to change sides and return, a daemon must clear the record twice. It waits for
-  // longer than a lease each time.
-  if (stale_ != stale_in_term_ || group_.lane().now() - renewed_at_ > 2 * lease_time) ++term_;
+  // For the vote to change sides and return, a daemon must clear the record twice. It needs the
+  // notify lock for that, and waits for longer than a lease each time.
+  const bool is_unbroken = has_kept_lock || group_.lane().now() - renewed_at_ <= 2 * lease_time;
+  if (stale_ != stale_in_term_ || !is_unbroken) ++term_;
   stale_in_term_ = stale_;
   renewed_at_ = sent_at;
   if (counts && stale_.contains(other)) {

@@ -125,6 +125,31 @@ TEST_F(ThinArbiterTest, ALockOnOneBrickIsInDoubtIfTheVoteMayHaveChangedSides) {
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_vote_for_lock));
 }
 
+/// The holder keeps its connection to the thin arbiter, so no daemon can clear the record.
+void delay_renewal_of_vote(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient holder(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(holder, "f", "old");
+  const FdPtr fd = open_file(holder, "f");
+  EXPECT_TRUE(holder.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+  group.stop(0);
+  this_fiber::sleep_for(std::chrono::minutes(1));
+  int renewals = 0;
+  SimGroup::gate(*graph, 2).after = [&](std::string_view) {
+    if (renewals++ == 0) this_fiber::sleep_for(std::chrono::seconds(30));
+    return Errno::ok;
+  };
+  this_fiber::sleep_for(std::chrono::seconds(40));
+  EXPECT_GT(renewals, 1);
+  EXPECT_TRUE(holder.write(fd, 0, "new"));
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ALockOnOneBrickOutlastsAPause) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, delay_renewal_of_vote));
+}
+
 /// The lease ends during the write, and the brick that has the change fails while the
 /// client renews its vote.
 void lose_brick_during_last_vote(SimGroup& group) {
