@@ -168,5 +168,6 @@ def test_the_page_lists_them_all(box):
     tried = {re.split("[=.]", option)[0] for option in (*EFFECTS, *ACCEPTED, *WARNED, "worm", "thin-client", "dump-fuse=/x")}
     tried = {"x-" if option.startswith("x-") else option for option in tried}
     tried.add("nfs-export")  # by file_handles_test.py
+    tried.add("credential")  # by credentials_test.py
     tried.add("idmap")  # by idmap_test.py, because it needs a recent kernel
     assert listed == tried, f"only in the page: {listed - tried}; not in the page: {tried - listed}"
