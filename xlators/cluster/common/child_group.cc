@@ -106,11 +106,11 @@ Result<FdPtr> ChildGroup::open_on(std::size_t child, Fd& fd) {
   const Loc loc = Loc::of(fd.inode());
   if (fd.inode()->is_dir()) {
     Opendir op{.loc = loc};
-    TRY(const Opendir::Reply reply, children_[child].xlator->fop(own, op));
+    TRY(const Opendir::Reply reply, wind_opened(child, own, op));
     return reply.fd;
   }
   Open op{.loc = loc, .flags = open_fd(fd)->flags & ~flags_of_first_open};
-  const Result<Open::Reply> reply = children_[child].xlator->fop(own, op);
+  const Result<Open::Reply> reply = wind_opened(child, own, op);
   // The caller's permission has been checked, so this is a fault of the child's copy.
   if (!reply && reply.error() == Errno::perm)
     return raise(Errno::badf, "the brick refuses to open its copy; is the file immutable there?");

@@ -347,9 +347,10 @@ Result<typename F::Reply> NameRecords::serve(Call& call, F& op) {
     if (op.fd->is_anonymous())
       TRY_VOID(await(call, Access::to_object,
                      [&](const Undo& undo, bool) { return undo.effect.before == object; }));
+  const std::uint64_t rollbacks = table_.rollbacks();
   Result<typename F::Reply> reply = next(call, op);
   if (is_gone(reply))
-    TRY_VOID(await(call, Access::to_object, [&](const Undo& undo, bool has_owner) {
+    TRY_VOID(confirm(call, Access::to_object, rollbacks, [&](const Undo& undo, bool has_owner) {
       return !has_owner && undo.effect.before == object;
     }));
   return reply;

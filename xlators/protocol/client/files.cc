@@ -161,7 +161,8 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
     if (std::exchange(fd->reopen_error, code) != code)
       log_.warning("cannot reopen gfid {} after a reconnect: {}", fd->gfid.text(),
                    describe(opened.error()));
-    if (code != Errno::noent && code != Errno::stale) return raise(code);
+    // The error can name a change of names that the parent must decide first.
+    if (code != Errno::noent && code != Errno::stale) return opened;
     std::unexpected<Error> missing = raise(Errno::badfd);
     missing.error().xdata.set_int(missing_file::key, 1);
     return missing;

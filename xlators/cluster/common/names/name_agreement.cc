@@ -49,7 +49,9 @@ Result<name_votes::Session> NameAgreement::session_with(std::size_t child) {
 
 void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names) {
   Link& link = links_.at(child);
-  if (concerns_names ? !session_with(child) : link.unsent.empty()) return;
+  // Without a session, any request would find a file gone whose removal is still undecided.
+  if (!group_[child].is_up || !session_with(child)) return;
+  if (!concerns_names && link.unsent.empty()) return;
   if (link.connection == group_[child].session && link.session.log != 0)
     xdata.set_bytes(name_votes::decided_key, name_votes::encode(std::exchange(link.unsent, {})));
 }

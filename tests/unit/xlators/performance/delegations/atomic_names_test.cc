@@ -133,6 +133,20 @@ TEST_P(AtomicNamesTest, ARecordAndItsFileOutlastAFullLogAndARestart) {
   });
 }
 
+TEST_P(AtomicNamesTest, AFileIsReopenedWhileItsRemovalIsUndecided) {
+  run_with_files([&](App& a, App& b) {
+    const FdPtr fd = b.send(Open{.loc = b.at("d/old"), .flags = O_RDWR}).fd;
+    b.write(fd, "one");
+    b.send(Fsync{.fd = fd});
+    this_fiber::sleep_for(5s);
+    interrupt(a, replacement(a));
+    restart_bricks();
+    b.write(fd, "two");
+    b.send(Fsync{.fd = fd});
+    EXPECT_EQ(mount("c", "off").read("d/old"), "two");
+  });
+}
+
 TEST_P(AtomicNamesTest, AChangeThatWasSeenWithoutOneBrickStaysWhenThatBrickReturns) {
   run_with_files([&](App& a, App& b) {
     interrupt(a, replacement(a));
