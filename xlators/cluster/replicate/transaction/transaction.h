@@ -733,10 +733,10 @@ class Transaction {
       if (lacking.empty()) return Void{};
       const Iatt& stat = (*answers[having.front()])->stat;
       if (!is_new_object(op_, stat)) return Void{};
-      const ChildSet recorded = blame_for_new(group_, call_, stat, having, lacking);
+      const ChildSet failing = having - blame_for_new(group_, call_, stat, having, lacking);
       // Another client may have rolled this change back. Other changes still need the shared lock.
-      if (!seek_quorum(recorded)) return group_.raise(Errno::notconn);
-      for (auto& ref : refs_) ref.held->exclude(having - recorded);
+      if (!seek_quorum(members() - failing)) return group_.raise(Errno::notconn);
+      for (auto& ref : refs_) ref.held->exclude(failing);
     }
     return Void{};
   }
