@@ -62,7 +62,7 @@ ARCHITECTURE_LINES_MAX = 200
 # Functions that predate the limit, with the length of each overload. Do not add an entry or raise a number.
 LONG_FUNCTIONS = {
     "Disperse::lock_and_change": [80],
-    "Posix::serve": [105, 100, 76, 72],
+    "Posix::serve": [105, 100, 76],
     "rows": [129],
 }
 

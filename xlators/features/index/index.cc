@@ -366,9 +366,9 @@ Result<DictReply> Index::pass_xattrop(Call& call, F& op, const InodePtr& inode) 
     if (!dirty_.includes(afr_dirty.text)) return DictReply{};
     op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
   }
-  Xattrop mark{.loc = Loc::of(inode), .flags = op.flags, .dict = op.dict, .xdata = op.xdata};
+  const Xattrop mark{.loc = Loc::of(inode), .flags = op.flags, .dict = op.dict, .xdata = op.xdata};
   Result<DictReply> reply = with_recovery_state(op, send);
-  if (!reply) postpone_mark(std::move(mark), reply.error());
+  if (!reply) postpone_mark(mark, reply.error());
   return reply;
 }
 

@@ -190,7 +190,7 @@ class Index final : public Xlator {
   Result<std::uint64_t> current_count(std::size_t kind);
 
   // late_marks.cc
-  void postpone_mark(Xattrop mark, const Error& cause);
+  void postpone_mark(const Xattrop& mark, const Error& cause);
   void store_late_marks();
 
   // damage.cc

@@ -19,14 +19,14 @@ bool may_succeed_later(const Error& error) { return !is_gone(error) && error != 
 }  // namespace
 
 /// A replica's metadata mark also survives a restart, in held-locks. Suspends.
-void Index::postpone_mark(Xattrop mark, const Error& cause) {
+void Index::postpone_mark(const Xattrop& mark, const Error& cause) {
   if (!may_succeed_later(cause) || nursery_.is_closing()) return;
   const Gfid gfid = mark.loc.gfid();
   const bool is_of_metadata = mark.dict.get_bytes(afr_dirty) == one_metadata_change;
   std::string content(mark.xdata.get_text(index_keys::entry_create).value_or(""));
   for (const auto& [key, operand] : mark.dict) content += on_disk(operand);
   const bool is_first = late_marks_.empty();
-  if (!late_marks_.try_emplace({gfid, std::move(content)}, std::move(mark)).second) return;
+  if (!late_marks_.try_emplace({gfid, std::move(content)}, mark).second) return;
   if (is_first) {
     log_.warning(
         "cannot flag <gfid:{}> for heal after an interrupted change: {}; the brick keeps trying, "

@@ -376,8 +376,7 @@ class Posix final : public EveryFopXlator<Posix> {
   // readdir.cc
   Result<Readdir::Reply> serve(Call& call, Readdir& op);
   Result<Readdirp::Reply> serve(Call& call, Readdirp& op);
-  Result<std::optional<Readdirp::Reply>> list_with_attributes(Call& call, const Readdirp& op,
-                                                              std::uint64_t& offset);
+  void examine_entries(Call& call, const Readdirp& op, int dirfd, Readdirp::Reply& reply);
   void repair_handle(Call& call, const Loc& name);
   // getxattr.cc
   Result<Getxattr::Reply> serve(Call& call, Getxattr& op);

@@ -343,21 +343,21 @@ void Posix::repair_handle(Call& call, const Loc& name) {
 Result<Readdirp::Reply> Posix::serve(Call& call, Readdirp& op) {
   if (op.fd && op.xdata.contains("glusterfs.ancestry.dentry")) return list_ancestry(call, op);
   TRY(op.fd, opened(*this, call, op.fd));
-  for (std::uint64_t offset = op.offset;;) {
-    TRY(std::optional<Readdirp::Reply> reply, list_with_attributes(call, op, offset));
-    if (reply) return *std::move(reply);
+  for (Readdir plain{.fd = op.fd, .offset = op.offset, .size = op.size, .xdata = op.xdata};;) {
+    TRY(Readdirp::Reply reply, serve(call, plain));
+    const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
+    examine_entries(call, op, dirfd, reply);
+    if (!reply.entries.empty()) plain.offset = reply.entries.back().d_off;
+    if (!erase_removed(dirfd, reply.entries)) return reply;
+    if (reply.entries.empty() && !reply.at_end) continue;  // an empty reply would end the listing
+    report_removals(removal_log_, plain, lane().now(), reply);
+    return reply;
   }
 }
 
-/// Lists from `offset`, and advances it. Returns nothing if all entries were removed meanwhile,
-/// because an empty reply ends a listing.
-/// cost  read_names, then examine for each entry; in the thread pool for more than 32 entries
-Result<std::optional<Readdirp::Reply>> Posix::list_with_attributes(Call& call, const Readdirp& op,
-                                                                   std::uint64_t& offset) {
-  Readdir plain{.fd = op.fd, .offset = offset, .size = op.size, .xdata = op.xdata};
-  TRY(Readdirp::Reply reply, serve(call, plain));
+/// cost  examine for each entry; in the thread pool for more than 32 entries
+void Posix::examine_entries(Call& call, const Readdirp& op, int dirfd, Readdirp::Reply& reply) {
   const Settings& settings = *settings_;
-  const int dirfd = op.fd->slots().get<OpenFile>(index())->fd();
   const std::uint64_t before = ino_generation_;
   std::vector<Known> known(reply.entries.size());
   for (std::size_t i = 0; i < known.size(); ++i) {
@@ -421,11 +421,6 @@ Result<std::optional<Readdirp::Reply>> Posix::list_with_attributes(Call& call, c
     if (op.xdata.contains(keys::open_fd_count) || op.xdata.contains(keys::open_active_fd_count))
       add_fd_counts(op.xdata, inodes().find(entry.stat.gfid).get(), entry.dict);
   }
-  if (!reply.entries.empty()) offset = reply.entries.back().d_off;
-  if (!erase_removed(dirfd, reply.entries)) return reply;
-  if (reply.entries.empty() && !reply.at_end) return std::nullopt;
-  report_removals(removal_log_, plain, lane().now(), reply);
-  return reply;
 }
 
 /// Lists the path from the root to the fd's object, one entry for each level.

@@ -203,6 +203,7 @@ TEST_F(InterruptedChange, HealFindsANameThatNoBrickCouldIndex) {
 /// While `body` runs, no brick can add an entry to its indices.
 void without_indices(SimGroup& group, const std::function<void()>& body) {
   std::vector<std::string> paths;
+  paths.reserve(group.size());
   for (std::size_t brick = 0; brick < group.size(); ++brick)
     paths.push_back(group.path(brick) + "/.glusterfs/indices/" +
                     (group.is_dispersed() ? "xattrop" : "dirty"));
