@@ -44,7 +44,9 @@ void describe_pool(const ClusterState& state, const std::string& key, Dict& xdat
   if (!servers.empty()) xdata.set_text(getspec_keys::other_servers, servers);
   const Result<VolfileId> id = parse_volfile_id(key);
   const VolumeRecord* record = id && id->snapshot.empty() ? state.find(id->volume) : nullptr;
-  if (record != nullptr && record->volume.status == VolumeStatus::started)
+  const Snapshot* snapshot = snapshot_with_key(state, key);
+  if ((record != nullptr && record->volume.status == VolumeStatus::started) ||
+      (snapshot != nullptr && is_active(state, *snapshot)))
     xdata.set_int(getspec_keys::is_started, 1);
 }
 

@@ -176,9 +176,9 @@ def test_the_brick_of_a_snapshot_is_restarted(box):
     resource.prlimit(pid, resource.RLIMIT_CORE, (0, 0))
     os.kill(pid, signal.SIGABRT)
     wait_for("the brick's end", lambda: not is_alive(pid))
+    assert (mount_snapshot(volume, "snap") / "file").read_text() == "data"  # the mount waits for the brick
     wait_for("the report", lambda: "has crashed with SIGABRT" in (node.logs / "glusterd.log").read_text())
-    wait_for("the brick's restart", lambda: len(node.pids("glusterfsd")) == 2)
-    assert (mount_snapshot(volume, "snap") / "file").read_text() == "data"
+    assert len(node.pids("glusterfsd")) == 2
 
 
 @kinds.for_kinds("single", "distribute", "stripe", "sharded-distribute")
