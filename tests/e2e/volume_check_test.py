@@ -183,7 +183,7 @@ class Damaged:
     def assert_nothing_is_lost(self, allows_more=False):
         mount = self.volume.node.mount(self.volume.node, self.volume.name)
         for name, data in self.files.items():
-            assert (mount / name).read_bytes() == data, name
+            assert (found := (mount / name).read_bytes()) == data, (name, found[:20])
         kept = {"lost+found/" + name for name in os.listdir(mount / "lost+found")}
         assert allows_more or kept <= self.files.keys(), kept - self.files.keys()
         assert stat.S_IMODE((mount / "lost+found").stat().st_mode) == 0o700

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/cluster/found_rename.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/components.h"
 
 namespace ashlar::distribute {
@@ -81,6 +82,21 @@ Answers<Lookup> Component::ask_all(Call& call, const Loc& loc, const Dict& xdata
 
 void Component::cache_location(const Iatt& stat, Child cached) {
   state_of(*inodes().intern(stat)).cached = cached;
+}
+
+std::vector<Loc> Component::names_in(const Dict& xattrs) const {
+  std::vector<Loc> names;
+  for (const auto& [key, value] : xattrs) {
+    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
+    const std::string place = on_disk(value);
+    const std::size_t slash = place.find('/');
+    const auto parent = Gfid::parse(std::string_view(place).substr(0, slash));
+    if (slash == std::string::npos || !parent) continue;
+    std::string name = place.substr(slash + 1);
+    if (!name.empty() && name.back() == '\0') name.pop_back();
+    names.push_back(Loc::of(inodes().intern(*parent, S_IFDIR), name));
+  }
+  return names;
 }
 
 void Component::retry_in_background(const Call& caller, std::vector<Child> needed,

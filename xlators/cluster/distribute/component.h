@@ -167,6 +167,8 @@ class Component {
   InodeState& state_of(Inode& inode) { return inode.slots().get_or_make<InodeState>(index()); }
   /// Remembers which subvolume has the file's data.
   void cache_location(const Iatt& stat, Child cached);
+  /// Parses the gfid2path xattrs. Some names may no longer exist.
+  std::vector<Loc> names_in(const Dict& xattrs) const;
   /// The commit hash that a new directory gets.
   std::uint32_t commit_for_new_directory() const {
     return options_.lookup_optimize ? context_.commit_hash : Range::no_commit;

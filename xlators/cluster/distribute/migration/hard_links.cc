@@ -61,19 +61,11 @@ Result<std::optional<Loc>> Migrator::name_in_mount(Child child, const Gfid& gfid
   return Loc::of(inodes().root(), first.name);
 }
 
-/// Parses the gfid2path xattrs, omitting the `known` names. Some names may no longer exist.
+/// As names_in(), without the `known` names.
 std::vector<Loc> Migrator::recorded_names(const Dict& xattrs, const std::vector<Loc>& known) const {
   std::vector<Loc> names;
-  for (const auto& [key, value] : xattrs) {
-    if (!key.text().starts_with(lookup_keys::gfid2path_prefix)) continue;
-    const std::string place = on_disk(value);
-    const std::size_t slash = place.find('/');
-    const auto parent = Gfid::parse(std::string_view(place).substr(0, slash));
-    if (slash == std::string::npos || !parent) continue;
-    std::string name = place.substr(slash + 1);
-    if (!name.empty() && name.back() == '\0') name.pop_back();
-    const bool is_top = *parent == policy_.mounted_directory;
-    Loc loc = Loc::of(is_top ? inodes().root() : inodes().intern(*parent, S_IFDIR), name);
+  for (Loc& loc : names_in(xattrs)) {
+    if (loc.pargfid() == policy_.mounted_directory) loc.parent = inodes().root();
     const bool is_known = std::ranges::any_of(
         known, [&](const Loc& one) { return one.parent == loc.parent && one.name == loc.name; });
     if (!is_known) names.push_back(std::move(loc));

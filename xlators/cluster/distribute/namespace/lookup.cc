@@ -11,6 +11,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
@@ -299,6 +300,27 @@ bool takes_precedence(const Iatt& copy, const Iatt& other) {
 
 }  // namespace
 
+/// A file's gfid must lead to the same one of several `copies` as its name. Returns `latest` if the
+/// bricks record no name that leads to any of them. Suspends; cost 2 round trips for each copy
+Result<Child> NameLookup::copy_with_name(const Call& caller, const InodePtr& file,
+                                         const std::vector<Child>& copies, Child latest) {
+  Call call = as_root(caller);
+  for (const Child copy : copies) {
+    Lookup look{.loc = Loc::of(file)};
+    look.xdata.set_int(lookup_keys::all_gfid2path, 0);
+    TRY(const auto found, unless_gone(at(copy, call, look)));
+    for (const Loc& loc : names_in(found ? found->xdata : Dict())) {
+      TRY(const auto layout, unless_gone(directories_.layout_of(call, loc.parent)));
+      if (!layout) continue;
+      TRY(const Place place, evaluator_.evaluate(loc, (*layout)->child_at(rules_.hash(loc.name)),
+                                                 ask_all(call, loc, with_own_keys({}))));
+      if (place.stat.gfid == file->gfid() && std::ranges::count(copies, place.cached) > 0)
+        return *place.cached;
+    }
+  }
+  return latest;
+}
+
 Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
   if (!op.loc.inode) return raise(Errno::inval);
   const InodePtr inode = op.loc.inode;
@@ -312,6 +334,7 @@ Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
   }
   if (inode->is_root()) directories_.cache_commit_hash(answers);
   std::optional<Child> file, any_directory;
+  std::vector<Child> ordinary;
   Errno failure = Errno::noent;
   for (const Child child : all_) {
     const auto& answer = answers[child];
@@ -320,10 +343,14 @@ Result<Lookup::Reply> NameLookup::discover(Call& call, Lookup& op) {
       if (failure == Errno::noent || !is_absent(code)) failure = code;
     } else if (answer->stat.is_dir()) {
       any_directory = child;
-    } else if (!is_linkto(answer) && !evaluator_.is_abandoned(answers, child) &&
-               (!file || takes_precedence(answer->stat, answers[*file]->stat))) {
-      file = child;
+    } else if (!is_linkto(answer) && !evaluator_.is_abandoned(answers, child)) {
+      if (!file || takes_precedence(answer->stat, answers[*file]->stat)) file = child;
+      if (answer->stat.nlink > 0 && phase_of(answer->stat) == Phase::normal)
+        ordinary.push_back(child);
     }
+  }
+  if (ordinary.size() > 1) {
+    TRY(file, copy_with_name(call, inode, ordinary, *file));
   }
   Lookup::Reply reply;
   if (file && any_directory) return raise(Errno::io);

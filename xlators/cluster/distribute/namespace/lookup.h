@@ -52,6 +52,8 @@ class NameLookup : Component {
   Result<Place> follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata);
   Result<Void> resolve_renames(Call& call, const Loc& loc, std::optional<Child> hashed,
                                const Dict& xdata, Answers<Lookup>& answers);
+  Result<Child> copy_with_name(const Call& caller, const InodePtr& file,
+                               const std::vector<Child>& copies, Child latest);
   Result<Void> adopt(Call& call, const Loc& loc, const Dict& xdata, Answers<Lookup>& answers);
 
   ReplyEvaluator& evaluator_;
