@@ -290,6 +290,7 @@ Answers<Setxattr> HeldLock::send_roll_back(ChildSet targets, const Counters& ver
 Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   // A brick that is down may have the write, so no other write may reach the same version.
   has_written_ = false;
+  has_failed_step_ = true;
   const Counters version{.data = version_.data + step, .metadata = version_.metadata};
   const Answers<Setxattr> answers = send_roll_back(done, version);
   const ChildSet rolled_back = succeeded(answers);
@@ -378,10 +379,9 @@ Result<Void> HeldLock::prepare(ChangeType type) {
 /// errors  notconn: too few members are left · stale: the directory has been removed
 Result<Void> HeldLock::bump_version(ChangeType type) {
   invariant(xattrop_mutex_.is_locked(), "one fiber at a time changes the counters");
-  const bool had_quorum = group_.is_quorum(members());
   const std::lock_guard one_step(stepping);
-  // The write that this has waited for is still in doubt.
-  if (had_quorum && !group_.is_quorum(members())) return group_.raise(Errno::notconn);
+  // Only a quorum may replace the undo record of a step that has failed.
+  if (has_failed_step_ && !group_.is_quorum(members())) return group_.raise(Errno::notconn);
   const Counters step = words_of(type, group_.random_step());
   const Counters wanted = words_of(type, is_complete() && group_.options().optimistic ? 0 : 1);
   const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
@@ -413,6 +413,7 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
   if (group_.is_quorum(members())) return Void{};
+  has_failed_step_ = true;
   // The lock does not keep this client's own rmdir out.
   const bool is_removed = is_dir() && !group_.is_enough(group_.all() - without_object(answers));
   return group_.raise(is_removed ? Errno::stale : Errno::notconn);

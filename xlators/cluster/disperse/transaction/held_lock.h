@@ -253,7 +253,8 @@ class HeldLock : public SharedLock {
   bool has_atomic_writes_ = false;
   bool has_stale_tail_ = false;
   bool has_found_dirty_ = false;
-  bool has_written_ = false;  // an atomic write has used the random step
+  bool has_written_ = false;      // an atomic write has used the random step
+  bool has_failed_step_ = false;  // a write or a version bump has not reached a quorum
   Nanos granted_at_ = group_.lane().now();
   bool leaves_records_ = false;  // the bricks keep an undo record of the last change
   bool is_in_doubt_ = false;

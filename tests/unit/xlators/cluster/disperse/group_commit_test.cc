@@ -374,6 +374,34 @@ TEST_F(GroupCommitTest, AQueuedWriteDoesNotFollowAVersionBumpThatIsInDoubt) {
   });
 }
 
+/// As above, but the third brick also misses a truncation, which then wants to leave it behind.
+TEST_F(GroupCommitTest, AVersionBumpDoesNotFollowOneThatIsInDoubt) {
+  with_scene([](Scene& scene) {
+    scene.group.stop(0);
+    scene.group.stop(1);
+    settle();
+    scene.write({{0, noise(stripe_bytes)}});
+    bool is_lost = false;
+    scene.gate(2).before = [&](std::string_view name) {
+      is_lost |= name == "ftruncate";
+      if (name == "ftruncate") {
+        EXPECT_FALSE(scene.client.send(
+            Fsetattr{.fd = scene.fd, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode}));
+      }
+      return is_lost ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = file_bytes}));
+    EXPECT_TRUE(is_lost);
+    settle();
+    scene.group.stop(2);
+    scene.gate(2).before = {};
+    scene.group.start_all();
+    const Result<std::string> content = read_anew(scene.group);
+    ASSERT_TRUE(content) << describe(content.error());
+    EXPECT_TRUE(*content == scene.content);
+  });
+}
+
 TEST_F(GroupCommitTest, FsyncReportsThatTooManyFragmentsWereTorn) {
   with_scene([](Scene& scene) {
     for (std::size_t brick = 0; brick < 3; ++brick) {
