@@ -79,7 +79,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     const Touched touched = touched_by(op);
     std::optional<Table::Request> request;
     if (changes || DomainLock<F>) request.emplace(table_, sender, touched);
-    if (changes || table_.has_write_delegations()) TRY_VOID(admit(sender, touched, changes));
+    if (changes || table_.has_write_delegations()) TRY_VOID(admit(call, sender, touched, changes));
     if (request) request->set_admitted();
     if constexpr (AnyOf<F, Write, Setattr, Fsetattr>)
       if (const Inode* object = target_inode(op); object && is_unprotected(call, sender, *object))
@@ -133,7 +133,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
 
   HolderId identify(const Call& call);
   void record_progress(Client& client);
-  Result<Void> admit(HolderId sender, const Touched& touched, bool changes);
+  Result<Void> admit(const Call& call, HolderId sender, const Touched& touched, bool changes);
   void wait_for_outdated(HolderId sender);
   void recall_from_sender(HolderId sender, const Touched& touched);
   void recall_by_name(HolderId sender, const Loc& name);
@@ -191,13 +191,17 @@ void BrickDelegations::record_progress(Client& client) {
 
 /// Waits until no other client's delegation is in the way. The brick's own requests only flag
 /// objects for heal, which must not be delayed. Suspends.
-Result<Void> BrickDelegations::admit(HolderId sender, const Touched& touched, bool changes) {
+Result<Void> BrickDelegations::admit(const Call& call, HolderId sender, const Touched& touched,
+                                     bool changes) {
   if (changes && sender != 0 && leases_.wait_for_grace() == Wake::canceled)
     return raise(Errno::canceled);
   for (;;) {
     const Nanos deadline = table_.recall_others(sender, touched, changes);
     if (deadline <= lane().now() || sender == 0) return Void{};
-    if (table_.wait_for_others(deadline) == Wake::canceled) return raise(Errno::canceled);
+    // The sender cannot reconnect, and keeps its locks, until the requests of a lost connection end.
+    if (call.deadline <= lane().now()) return raise(Errno::intr);
+    const Nanos next_check = std::min(deadline, lane().now() + std::chrono::seconds(1));
+    if (table_.wait_for_others(next_check) == Wake::canceled) return raise(Errno::canceled);
   }
 }
 

@@ -273,7 +273,8 @@ void Leases::notify(const Xlator& from, const Event& event) {
     brick->accepts_attached = false;
     brick->retry_at = Nanos::min();
     hooks_.lost();
-    if (brick->has_recalls) start_renewal(*brick);
+    // A recall may have been lost with the connection, and the brick sends it only once.
+    if (brick->has_recalls || brick->last_id != 0) start_renewal(*brick);
     renewed_.notify_all();
   }
 }

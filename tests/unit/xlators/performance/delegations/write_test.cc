@@ -230,6 +230,26 @@ TEST_F(WriteDelegationTest, ADeadClientsChangeThatWaitsForARecallIsDropped) {
   });
 }
 
+TEST_F(WriteDelegationTest, ARequestThatWaitsForARecallDoesNotDelayItsClientsReconnect) {
+  share("1", [&](App&, App& other) {
+    other.create(other.name("f"), "content");
+    cut_off("writer");
+    Nursery nursery;
+    nursery.spawn([&] { EXPECT_EQ(other.read("d/0"), "old"); });
+    this_fiber::sleep_for(4 * round_trip);
+    network.cut("b0@other");
+    EXPECT_LT(time_of([&] { EXPECT_EQ(other.read("f"), "content"); }), 5s);
+    nursery.join();
+  });
+}
+
+TEST_F(WriteDelegationTest, AnIdleHolderAnswersARecallThatWasLostWithItsConnection) {
+  share("1", [&](App&, App& other) {
+    network.cut("b0@writer");
+    EXPECT_LT(time_of([&] { EXPECT_EQ(other.read("d/0"), "old"); }), 10s);
+  });
+}
+
 using LoggedChangeTest = TappedVolumeTest;
 
 TEST_F(LoggedChangeTest, IsRetriedAfterATransientError) {
