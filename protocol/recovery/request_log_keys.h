@@ -31,6 +31,9 @@ enum class Outcome : std::uint8_t {
   interrupted = 2,
   /// As `interrupted`, but the names no longer show whether the request took effect.
   contested = 3,
+  /// Only in the brick's log, which reports it as `not_applied`: the request began, but cannot take
+  /// effect unless another request contests it.
+  ineffective = 4,
 };
 
 /// Whether a brick's result tells if the request took effect.

@@ -135,6 +135,25 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
   return run_with_steps(*session.brick, call, op);
 }
 
+/// Whether the names already are as the request would leave them, so that it must fail. After a
+/// crash, the client could otherwise take another client's change for its own. The lookup goes
+/// straight to the storage translator, because it is no request of the client. Suspends.
+template <AnyOf<Unlink, Rmdir, Rename, Link> F>
+bool is_preempted(Xlator& brick, const F& op) {
+  Lookup look;
+  if constexpr (LocFop<F>)
+    look.loc = op.loc;
+  else
+    look.loc = std::same_as<F, Link> ? op.to : op.from;
+  look.loc.inode = {};
+  Xlator* storage = &brick;
+  while (!storage->children().empty()) storage = storage->children().front();
+  Call call{.pid = pids::translator};
+  const Result<Lookup::Reply> found = storage->fop(call, look);
+  if (std::same_as<F, Link>) return found.has_value();
+  return !found && (found.error() == Errno::noent || found.error() == Errno::stale);
+}
+
 /// As run_in_session(), and records the outcome of an append or a change of names.
 template <class F>
 Result<typename F::Reply> run_logged(Server& server, Session& session, Call& call, F& op) {
@@ -144,6 +163,10 @@ Result<typename F::Reply> run_logged(Server& server, Session& session, Call& cal
     if (number) op.xdata.erase(request_log::number);
     if (number || EntryWriteOrPut<F>)
       request.emplace(server.request_log(), session.log_row, number, RequestLog::names_of(op));
+    bool must_fail = false;
+    if constexpr (AnyOf<F, Unlink, Rmdir, Rename, Link>)
+      must_fail = number && is_preempted(*session.brick, op);
+    if (request && !must_fail) request->proceed();
   }
   Result<typename F::Reply> outcome = run_in_session(server, session, call, op);
   if (!request) return outcome;

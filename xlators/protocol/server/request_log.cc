@@ -110,7 +110,7 @@ std::int64_t RequestLog::token(std::size_t row) const { return image_->owners[ro
 
 RequestLog::Entry RequestLog::find(std::size_t row, std::int64_t number) const {
   const Entry& entry = image_->entry(row, number);
-  return entry.number == number ? entry : Entry{};
+  return entry.number == number && entry.outcome != Outcome::ineffective ? entry : Entry{};
 }
 
 std::uint32_t RequestLog::hash_of(const Loc& name) {
@@ -143,7 +143,7 @@ RequestLog::Request::Request(RequestLog& log, std::optional<std::size_t> row,
     log_.unwatch(*entry_);
     number_ = *number;
   }
-  *entry_ = {.names = names, .outcome = Outcome::interrupted};
+  *entry_ = {.names = names, .outcome = Outcome::ineffective};
   order_stores();
   entry_->number = number_;
   log_.watch(*entry_);
@@ -151,6 +151,12 @@ RequestLog::Request::Request(RequestLog& log, std::optional<std::size_t> row,
 
 RequestLog::Request::~Request() {
   if (entry_ == &unlogged_) log_.unwatch(unlogged_);
+}
+
+void RequestLog::Request::proceed() {
+  if (entry_->number == number_ && entry_->outcome == Outcome::ineffective)
+    entry_->outcome = Outcome::interrupted;
+  order_stores();
 }
 
 void RequestLog::Request::finish(Errno result, std::uint64_t offset, std::uint32_t written) {

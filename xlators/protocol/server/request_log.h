@@ -30,7 +30,7 @@ class RequestLog {
     request_log::Outcome outcome = request_log::Outcome::not_applied;
   };
 
-  /// A request in progress. Without a call of finish(), it stays interrupted.
+  /// A request in progress. It is ineffective until proceed(), and then interrupted until finish().
   class Request {
    public:
     /// row, number  without both, the request is not logged, but still contests others
@@ -40,6 +40,7 @@ class RequestLog {
     Request(const Request&) = delete;
     Request& operator=(const Request&) = delete;
 
+    void proceed();
     void finish(Errno result, std::uint64_t offset = 0, std::uint32_t written = 0);
 
    private:

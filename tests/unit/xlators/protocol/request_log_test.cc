@@ -213,6 +213,16 @@ TEST_P(RequestLogTest, TheNamesDecideAnInterruptedRequest) {
   });
 }
 
+TEST_P(RequestLogTest, AnInterruptedUnlinkDoesNotClaimAnEarlierRemoval) {
+  with([&] {
+    Nursery nursery;
+    crash_after_change(nursery, Errno::notconn, [] {});
+    fake->on<Unlink>([this](Call&, Unlink&) { return changed(Unlink::Reply{}); });
+    EXPECT_EQ(unlink("a"), Errno::noent);
+    EXPECT_EQ(changes, 1);
+  });
+}
+
 TEST_P(RequestLogTest, AnInterruptedRequestIsInDoubtOnceAnotherHasChangedItsName) {
   with([&] {
     Nursery nursery;
