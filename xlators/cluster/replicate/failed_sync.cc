@@ -21,7 +21,9 @@ ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr&
   const std::lock_guard one_at_a_time(replicas.state(*inode).syncs().blaming);
   Call call{.pid = pids::self_heal};
   const Result<ReplicaStates> seen = replicas.look(call, inode);
-  if (!seen || (assess(*seen, group.arbiters()).data - guilty).empty()) return {};
+  // A minority cannot tell whether its own replicas are blamed.
+  if (!seen || !group.is_quorum(answered(*seen), *inode)) return {};
+  if ((assess(*seen, group.arbiters()).data - guilty).empty()) return {};
   Counter counter = counter_for_new(group, inode->is_dir() ? S_IFDIR : S_IFREG);
   counter[ChangeType::metadata] = 0;
   Xattrop op{

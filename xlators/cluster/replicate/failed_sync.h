@@ -12,8 +12,8 @@
 // does an fd that is opened before any other has reported it.
 namespace ashlar::replicate {
 
-/// Blames `guilty` for the data of a file, or for all names of a directory, unless no other replica
-/// is good. Returns the children that recorded the blame.
+/// Blames `guilty` for the data of a file, or for all names of a directory, if a quorum shows that
+/// another replica is good. Returns the children that recorded the blame.
 /// cost  2 round trips. Suspends.
 ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                            ChildSet guilty);

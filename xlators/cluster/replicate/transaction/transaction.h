@@ -61,6 +61,8 @@ class Transaction {
   /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
     Result<Reply> reply = lock_and_change();
+    // Other clients may have blamed the good replicas while this one waited for the locks.
+    if (!reply && !is_sent_ && lacks_good_replica_) reply = lock_and_change();
     if (!reply && !is_sent_ && (reply.error() == Errno::stale || reply.error() == Errno::notconn) &&
         heal_prerequisites())
       reply = lock_and_change();
@@ -138,8 +140,19 @@ class Transaction {
     if constexpr (std::same_as<F, Put>)
       if (locked) locked = group_.check_put(op_, members());
     Result<Reply> reply = locked ? change() : Result<Reply>(std::unexpected(locked.error()));
+    if (!DataChange<F> && locked && !is_sent_) forget_outdated_assessments();
     release_locks();
     return reply;
+  }
+
+  /// Makes may_begin() assess and heal the objects of which no member has a good replica.
+  void forget_outdated_assessments() {
+    for (const auto& ref : refs_) {
+      if (!is_quorum(members()) || !(good_of(ref) & members()).empty()) continue;
+      lacks_good_replica_ = true;
+      ref.held->close();
+      replicas_.forget(*ref.held->inode());
+    }
   }
 
   void release_locks() {
@@ -762,6 +775,7 @@ class Transaction {
   bool others_wait_ = false;
   bool drops_condition_ = false;  ///< A stale replica could not evaluate that of the rename.
   bool is_refused_by_all_ = false;
+  bool lacks_good_replica_ = false;  ///< See forget_outdated_assessments().
   bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
 };
 

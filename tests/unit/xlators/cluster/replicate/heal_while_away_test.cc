@@ -40,6 +40,16 @@ class HealWhileAwayTest : public GroupTest {
     ::getxattr((group.path(brick) + "/" + path).c_str(), counter.c_str(), value.data(), 12);
     return fmt::format("{} {} {}", int{value[3]}, int{value[7]}, int{value[11]});
   }
+  enum class ChangeWord { data, metadata, entry };
+  static void add_blame(const SimGroup& group, std::size_t brick, const std::string& path,
+                        std::size_t blamed, ChangeWord word) {
+    std::array<char, 12> value{};
+    value.at(4 * static_cast<std::size_t>(word) + 3) = 1;
+    const std::string counter = "trusted.afr." + SimGroup::child(blamed);
+    EXPECT_EQ(::setxattr((group.path(brick) + "/" + path).c_str(), counter.c_str(), value.data(),
+                         value.size(), 0),
+              0);
+  }
   static void change_all(GroupClient& c, const std::string& mark) {
     const auto at = [&](const std::string& name) { return c.inode(c.lookup(name)->stat); };
     const auto rename = [&](const std::string& from, const std::string& to) {
@@ -102,6 +112,63 @@ TEST_F(HealWhileAwayTest, WhatWasSetAsideDoesNotComeBackAsALinktoFile) {
     ASSERT_TRUE(found) << describe(found.error());
     EXPECT_EQ(found->stat.size, 0u);
     EXPECT_EQ(found->stat.mode & 07777, std::uint32_t{S_ISVTX});
+    graph->stop();
+  }));
+}
+
+/// Brick 1 alone blames brick 0 for the data, and is lost while it gets the attributes from there.
+TEST_F(HealWhileAwayTest, AHealThatLosesItsQuorumRecordsNoBlame) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, client.root(), "f", "content");
+    const Loc file = Loc::of(client.inode(client.lookup("f")->stat));
+    settle();
+    group.stop(returns);
+    ASSERT_TRUE(
+        client.send(Setattr{.loc = file, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode}));
+    settle();
+    graph->stop();
+    group.stop(away);
+    add_blame(group, returns, "f", 0, ChangeWord::data);
+    group.start(returns);
+    auto daemon = start_daemon(group);
+    bool has_mode = false, is_lost = false;
+    SimGroup::gate(*daemon, 0).before = [](std::string_view fop) {
+      return fop == "open" ? Errno::notconn : Errno::ok;
+    };
+    SimGroup::gate(*daemon, returns).before = [&](std::string_view fop) {
+      has_mode |= fop == "setattr";
+      is_lost |= has_mode && fop == "fsync";
+      return is_lost ? Errno::notconn : Errno::ok;
+    };
+    this_fiber::sleep_for(20s);
+    daemon->stop();
+    EXPECT_TRUE(is_lost);
+    EXPECT_EQ(blame(group, 0, "f", returns), "0 1 0");
+    group.start(away);
+    heal_all(group);
+    expect_equal_and_clean(group);
+  }));
+}
+
+TEST_F(HealWhileAwayTest, AChangeHealsADirectoryWhoseReplicasWereBlamedDuringTheWaitForItsLock) {
+  REQUIRE_BRICKS(simulate(1, {.has_arbiter = true}, [](SimGroup& group) {
+    auto graph = group.start_client({{"optimistic-change-log", "off"}});
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr directory = make_directory(client, client.root(), "d");
+    settle();
+    bool is_blamed = false;
+    SimGroup::gate(*graph, 2).before = [&](std::string_view fop) {
+      if (fop == "entrylk" && !std::exchange(is_blamed, true))
+        for (const std::size_t brick : {0U, 1U}) add_blame(group, 2, "d", brick, ChangeWord::entry);
+      return Errno::ok;
+    };
+    const auto made = client.mkdir(directory, "new");
+    EXPECT_TRUE(made) << describe(made.error());
+    EXPECT_TRUE(is_blamed);
     graph->stop();
   }));
 }
