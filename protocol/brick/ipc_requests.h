@@ -94,6 +94,7 @@ inline constexpr auto table = [] {
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", writing_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},
+      {lost_writes::synced_elsewhere_ipc, "record sync of other bricks", own_process},
       {mapped_writes::hold_ipc, "hold lock delegation", own_process},
       {mapped_writes::release_ipc, "release lock delegation", own_process},
       {name_votes::hello_ipc, "begin name session", any_client},

@@ -179,4 +179,13 @@ std::optional<Error> ChildGroup::known_crash(ChildSet children, const Fd& fd) {
   return std::nullopt;
 }
 
+void ChildGroup::record_sync_elsewhere(ChildSet children, const Fd& fd) {
+  for (const std::size_t child : children) {
+    Call call;
+    Ipc tell = lost_writes::request(lost_writes::synced_elsewhere_ipc, fd.gfid());
+    // Only protocol/client reports such losses, and it does not fail here.
+    (void)wind_opened(child, call, tell);
+  }
+}
+
 }  // namespace ashlar::cluster

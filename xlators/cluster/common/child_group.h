@@ -342,6 +342,7 @@ class ChildGroup {
     MissedChanges* const record = missed_changes(*keep->inode());
     const MissedChanges before = record ? *record : MissedChanges();
     const ChildSet missed = before.children();
+    const std::uint64_t began_in = generation();
     const auto send = [&](std::size_t child) { return wind(child, call, op); };
     Answers<F> answers = ask_all<F>(targets, send);
     for (const std::size_t child : failed(answers)) {
@@ -368,8 +369,9 @@ class ChildGroup {
       if ((*answers[child])->xdata.contains(recovery_keys::earlier_loss)) return answers;
     const ChildSet done = succeeded(answers);
     if (!record || !can_restore_from(done - before.sinks())) return answers;
-    if (const auto crash =
-            can_restore_from(done - missed) ? std::nullopt : known_crash(all() - done, *keep)) {
+    if (can_restore_from(done - missed)) {
+      if (generation() == began_in) record_sync_elsewhere(all() - up(), *keep);
+    } else if (const auto crash = known_crash(all() - done, *keep)) {
       if (directory_sync::is_internal(*keep)) return answers;
       for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
     }
@@ -379,6 +381,8 @@ class ChildGroup {
   /// The error of a child that has lost unsynced changes to the object in a crash, and has not
   /// reported that yet. The children may be down.
   std::optional<Error> known_crash(ChildSet children, const Fd& fd);
+  /// Keeps children that were down throughout a sync from reporting the loss of what it has synced.
+  void record_sync_elsewhere(ChildSet children, const Fd& fd);
 
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;

@@ -177,6 +177,7 @@ Result<Ipc::Reply> ProtocolClient::dispatch(Call& call, Ipc& op) {
     return lock_delegations_.hold_for_mapped_writes(op);
   if (op.op == unsynced::query_ipc) return unsynced_.report_fate(op);
   if (op.op == lost_writes::known_crash_ipc) return unsynced_.report_known_crash(op);
+  if (op.op == lost_writes::synced_elsewhere_ipc) return unsynced_.record_sync_elsewhere(op);
   if (op.op == lag::leave_ipc) return lag_.leave_brick();
   if (op.op == lag::return_ipc) return lag_.return_to_brick();
   return deliver(call, op);

@@ -61,6 +61,19 @@ Result<Ipc::Reply> UnsyncedChanges::report_known_crash(const Ipc& op) {
   return Ipc::Reply{};
 }
 
+Ipc::Reply UnsyncedChanges::record_sync_elsewhere(const Ipc& op) {
+  const InodePtr inode = client_.inodes().find(lost_writes::file_in(op));
+  OfInode* const known = inode ? find(*inode) : nullptr;
+  if (!known) return {};
+  known->synced_changes_ = known->changes_;
+  if (!std::exchange(known->lost_unsynced_, false)) return {};
+  known->lost_unsynced_for_heal_ = false;
+  for (const auto& weak : client_.remote_fds_)
+    if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == inode->gfid())
+      fd->lost_unsynced = false;
+  return {};
+}
+
 std::unexpected<Error> UnsyncedChanges::crash_error() const {
   auto lost = client_.raise(
       Errno::io, "the brick's host or file system went down before earlier changes were on disk");

@@ -50,6 +50,8 @@ class UnsyncedChanges {
   void record_query(const Ipc& op, const Result<Ipc::Reply>& outcome);
   /// Answers lost_writes::known_crash_ipc.
   Result<Ipc::Reply> report_known_crash(const Ipc& op);
+  /// Answers lost_writes::synced_elsewhere_ipc.
+  Ipc::Reply record_sync_elsewhere(const Ipc& op);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   /// Answers unsynced::query_ipc.

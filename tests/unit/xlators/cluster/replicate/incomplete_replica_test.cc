@@ -156,6 +156,20 @@ TEST_F(IncompleteReplicaTest, FsyncReportsWritesThatOnlySinksHaveKept) {
       });
 }
 
+TEST_F(IncompleteReplicaTest, AHealedBrickDoesNotReportTheLossOfWhatTheOthersHaveSynced) {
+  for (const bool is_loss_known : {false, true})
+    with({.has_arbiter = true}, [&](GroupClient& client) {
+      const FdPtr root = open_root(client);
+      make_file(client, "new", "");
+      settle();
+      if (is_loss_known) lose_power(0);
+      without(0, [&] { EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::ok); });
+      lose_power(0);
+      run_daemon();
+      without(1, [&] { EXPECT_EQ(outcome(client, Fsyncdir{.fd = root}), Errno::ok); });
+    });
+}
+
 TEST_F(IncompleteReplicaTest, FsyncReportsALossAlthoughTheBrickIsDownAgain) {
   for (const SimGroup::Plan& plan : {SimGroup::Plan{}, {.has_arbiter = true}})
     for (const bool loses_power : {false, true})

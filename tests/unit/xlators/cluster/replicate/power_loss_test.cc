@@ -209,6 +209,26 @@ TEST_F(PowerLossTest, TwoUnverifiedBricksServeTheVolumeWhenTheThirdDoesNotReturn
   });
 }
 
+TEST_F(PowerLossTest, AHealedBrickDoesNotReportTheLossOfWhatTheOthersHaveSynced) {
+  for (const bool returns_before_sync : {false, true})
+    with_file({.has_arbiter = true}, [&](SimGroup& group, GroupClient& client) {
+      const FdPtr fd = open_file(client, "f");
+      ASSERT_TRUE(client.write(fd, 0, "N"));
+      settle();
+      group.cut_power(0);
+      if (returns_before_sync) group.start(0);
+      settle();
+      group.stop(0);
+      settle();
+      ASSERT_TRUE(client.send(Fsync{.fd = fd}));
+      group.start(0);
+      expect_healed_to(group, "New content");
+      group.stop(1);
+      settle();
+      EXPECT_TRUE(client.send(Fsync{.fd = fd}));
+    });
+}
+
 TEST_F(PowerLossTest, AVerifiedBrickIsTrustedAgain) {
   with_file({.bricks = 2}, [](SimGroup& group, GroupClient& client) {
     lose_content(group, 0, "");
