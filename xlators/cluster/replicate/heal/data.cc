@@ -52,6 +52,8 @@ struct Healer::DataPlan : Plan {
   /// doubt. They are never blamed or truncated for the heal, and so stay valid at every step.
   ChildSet peers;
   std::optional<Error> unreadable;  ///< Set if no replica could read some part.
+  /// The result of a sync after `seen` was read. A failure can have changed the source's size.
+  Source first_sync = Source::intact;
   std::uint64_t size = 0;
   bool is_full = false;      ///< Copy everything, without comparing checksums.
   bool is_sparse = false;    ///< The source has holes, which the sinks are to keep.
@@ -133,10 +135,11 @@ Result<Healed> Healer::fill_sinks(Call& call, const FdPtr& fd, DataPlan& plan, B
   }
   if (plan.unreadable) return std::unexpected(*plan.unreadable);
   const bool has_copied = !(plan.sinks - group_.arbiters()).empty();
-  const Source source =
+  Source source =
       has_copied || with_loss(plan.seen).contains(plan.source)
           ? verify_source(call, inode, plan.source, plan.sources | plan.peers, plan.seen)
           : Source::intact;
+  if (source == Source::intact) source = plan.first_sync;
   if (source == Source::unusable) return Healed::incomplete;
   if (source == Source::damaged_but_last) plan.healed = keep_dirty(call, inode, plan.healed);
   // The data is synced before the lock is taken, as that may take long.
@@ -218,8 +221,9 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
       // Otherwise the next heal could take a partly written sink for the source.
       const auto is_usable = [&] {
-        return are_all_damaged || verify_source(call, inode, best.front(), plan.sources,
-                                                plan.seen) != Source::unusable;
+        if (are_all_damaged) return true;
+        plan.first_sync = verify_source(call, inode, best.front(), plan.sources, plan.seen);
+        return plan.first_sync != Source::unusable;
       };
       if (best != plan.sources &&
           !(is_usable() && commit_source(call, inode, best.front(), plan))) {

@@ -227,6 +227,28 @@ TEST_F(DiskErrorTest, HealCopiesFromTheLastGoodReplicaEvenIfItCannotSync) {
     });
 }
 
+TEST_F(DiskErrorTest, HealComparesTheReplicasAgainIfASyncHasShortenedItsOnlySource) {
+  with_disks({.has_arbiter = true}, [](FailingDisks& disks) {
+    disks.make(300'000);
+    disks.leave_behind(1);
+    const std::string source = disks.group.path(0) + "/f";
+    ASSERT_EQ(::setxattr(source.c_str(), "trusted.afr.dirty", "\0\0\0\1\0\0\0\0\0\0\0\0", 12, 0),
+              0);
+    bool has_failed = false;
+    disks.gate(0).before = [&](std::string_view fop) {
+      if (fop != "fsync" || std::exchange(has_failed, true)) return Errno::ok;
+      std::filesystem::resize_file(source, 0);
+      return Errno::io;
+    };
+    disks.heal(disks.fd->inode());
+    disks.gate(0).before = nullptr;
+    EXPECT_TRUE(has_failed);
+    heal_all(disks.group);
+    EXPECT_EQ(std::filesystem::file_size(source),
+              std::filesystem::file_size(disks.group.path(1) + "/f"));
+  });
+}
+
 TEST_F(DiskErrorTest, AFailureOfTheInternalSyncIsKeptForTheNextFsync) {
   with_each_form([](FailingDisks& disks) {
     disks.make(100);
