@@ -232,5 +232,8 @@ def test_the_pool_ends_the_capture_of_a_lost_coordinator(box):
         os.kill(volume.brick_pid(), signal.SIGCONT)
     assert command.wait(timeout=120) != 0
     wait_for_copies(volume, 0)
-    take(volume, "t")
+    # The bricks give up by themselves, and can do so before the pool.
+    create = ("create", "t", volume.name, "no-timestamp")
+    wait_for("the end of the capture",
+             lambda: "is still being created" not in snapshot(volume.node, *create, check=False).stderr, poll_s=1)
     assert names(nodes[1]) == ["t"]
