@@ -225,7 +225,8 @@ def test_bad_sectors_on_every_brick_are_read_around_and_repaired(box):
         damage(volume, index, "file", offset)
     mount = mount_of(volume)
     assert (mount / "file").read_bytes() == data
-    wait_for("the repair", lambda: all(is_readable(brick / "file") for brick in volume.bricks), timeout_s=90)
+    wait_for("the repair", lambda: all(is_readable(brick / "file") for brick in volume.bricks), timeout_s=90,
+             expects_eio=True)
     assert_healed(volume, mount, "disperse")
 
 
