@@ -219,11 +219,9 @@ Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, const Unlink& op, cons
 
 Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
   if (!op.loc.parent) return raise(Errno::inval);
-  Result<Rmdir::Reply> reply = raise(Errno::noent);
-  bool is_lost = false;
-  if (auto removed = rmdir_if_consistent(call, op, is_lost)) {
-    if (!*removed || !is_lost) return *std::move(removed);
-    reply = *std::move(removed);
+  bool is_in_doubt = false;
+  if (auto removed = rmdir_if_consistent(call, op, is_in_doubt)) {
+    if (*removed || !removed->error().xdata.contains(lost_locks_key)) return *std::move(removed);
   } else {
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (!place.exists()) return raise(Errno::noent);
@@ -231,13 +229,9 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
     op.loc.inode = inodes().intern(place.stat);
     if (op.xflags == 0) TRY_VOID(check_empty(call, op.loc.inode));
   }
-  for (int attempt = 0; attempt < retry_limits::remove; ++attempt) {
-    Result<Rmdir::Reply> removed =
-        restart_if_locks_lost([&] { return rmdir_locked(call, op, op.loc.gfid(), is_lost); });
-    if (reply && !removed && is_absent(removed.error().code)) return reply;
-    if (!removed || !is_lost) return removed;
-    reply = std::move(removed);
-  }
+  Result<Rmdir::Reply> reply =
+      restart_if_locks_lost([&] { return rmdir_locked(call, op, op.loc.gfid(), is_in_doubt); });
+  if (is_in_doubt && !reply && is_absent(reply.error().code)) return Rmdir::Reply{};
   return reply;
 }
 
@@ -246,7 +240,7 @@ Result<Rmdir::Reply> RemoveFops::fop(Call& call, Rmdir& op) {
 /// distribute. Returns nothing, and has changed nothing, in any other case. Replicate locks the
 /// directory with the lookup, or with the OPENDIR on bricks that do not support that.
 std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, Rmdir& op,
-                                                                    bool& is_lost) {
+                                                                    bool& is_in_doubt) {
   const InodePtr inode = op.loc.inode;
   if (!inode || !inode->is_dir() || op.xflags != 0) return {};
   const std::optional<Child> mds = state_of(*inode).mds;
@@ -280,12 +274,11 @@ std::optional<Result<Rmdir::Reply>> RemoveFops::rmdir_if_consistent(Call& call, 
   if (!xattrs || !is_complete || view.mds != mds || heal_.needs_heal(view) ||
       !check_locks(lock->call))
     return {};
-  return remove_copies(call, op, *lock, view, *xattrs, is_lost);
+  return remove_copies(call, op, *lock, view, *xattrs, is_in_doubt);
 }
 
-/// is_lost  set if the lock was lost; another holder may then have healed the removed copies
 Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid,
-                                              bool& is_lost) {
+                                              bool& is_in_doubt) {
   TRY(const NamespaceLock lock, name_locks_.lock_names(call, {op.loc}));
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   const Answers<Lookup> copies = ask_all(call, loc, with_own_keys({}));
@@ -302,13 +295,15 @@ Result<Rmdir::Reply> RemoveFops::rmdir_locked(Call& call, Rmdir& op, const Gfid&
     TRY(xattrs, heal_.user_xattrs(root, inodes().intern(view.stat), view.model()));
   }
   TRY_VOID(check_locks(lock.call));
-  return remove_copies(call, op, lock, view, xattrs, is_lost);
+  return remove_copies(call, op, lock, view, xattrs, is_in_doubt);
 }
 
-/// `view` and `xattrs` are needed to create the copies again after a failure.
+/// `view` and `xattrs` are needed to create the copies again after a failure. The last copy is
+/// removed only while the lock is held, because another holder may have healed the removed copies.
+/// is_in_doubt  set if the reply to the removal of the last copy is lost with the lock
 Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,
                                                const DirectoryView& view, const Dict& xattrs,
-                                               bool& is_lost) {
+                                               bool& is_in_doubt) {
   const Child hashed = lock.hashed[0];
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
   const Gfid gfid = op.loc.gfid();
@@ -328,12 +323,13 @@ Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const Name
     reply = std::unexpected(*failure);
   } else {
     Rmdir last = op;
-    Call own = call;
+    Call own = lock.call;
+    TRY_VOID(check_locks(own));
     reply = at(hashed, own, last);
+    is_in_doubt |= !reply && reply.error().xdata.contains(lost_locks_key);
     if (!reply && is_absent(reply.error().code) && !gone.empty())
       reply = *std::ranges::find_if(answers, [](const auto& answer) { return bool(answer); });
   }
-  is_lost = lock.locks.is_lost();
   if (reply) {
     hints_.forget(op.loc);
     for (const auto& answer : answers)

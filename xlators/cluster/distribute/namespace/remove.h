@@ -46,10 +46,11 @@ class RemoveFops : NameComponent {
   Result<Void> remove_hidden_files(Call& call, const Unlink& op, const Place& place);
   Result<Unlink::Reply> unlink_file(Call& call, const Unlink& op, const Place& place,
                                     const RemoveName& remove);
-  Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_lost);
-  std::optional<Result<Rmdir::Reply>> rmdir_if_consistent(Call& call, Rmdir& op, bool& is_lost);
+  Result<Rmdir::Reply> rmdir_locked(Call& call, Rmdir& op, const Gfid& gfid, bool& is_in_doubt);
+  std::optional<Result<Rmdir::Reply>> rmdir_if_consistent(Call& call, Rmdir& op, bool& is_in_doubt);
   Result<Rmdir::Reply> remove_copies(Call& call, Rmdir& op, const NamespaceLock& lock,
-                                     const DirectoryView& view, const Dict& xattrs, bool& is_lost);
+                                     const DirectoryView& view, const Dict& xattrs,
+                                     bool& is_in_doubt);
   Result<Void> check_entries(
       Call& call, const InodePtr& inode, bool is_anonymous,
       const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);

@@ -95,6 +95,39 @@ TEST_F(LostLocks, AHealerDoesNotBringARemovedDirectoryBack) {
     });
 }
 
+TEST_F(LostLocks, AnRmdirKeepsTheLastCopyWhileAHealedCopyIsUnreachable) {
+  for (const bool is_in_flight : {false, true})
+    with(2, [&] {
+      PathClient user = gated_client();
+      const std::string name = name_on(0, "", "d");
+      ASSERT_TRUE(user.mkdir(name));
+      (is_in_flight ? gate(0).before : gate(1).after) = lose_at("rmdir", 1, [&] {
+        EXPECT_TRUE(client().stat(name));
+        gate(1).before = [](std::string_view) { return Errno::notconn; };
+      });
+      EXPECT_EQ(outcome_of(user.rmdir(name)), Errno::notconn);
+      EXPECT_TRUE(has_lost && is_on(0, name) && is_on(1, name));
+    });
+}
+
+TEST_F(LostLocks, AnRmdirStartsAgainUnderANewLock) {
+  for (const bool is_applied : {false, true})
+    with(2, [&] {
+      PathClient user = gated_client();
+      const std::string name = name_on(0, "", "d");
+      ASSERT_TRUE(user.mkdir(name));
+      const auto lose =
+          lose_at("rmdir", 1, [&] { EXPECT_NE(client().stat(name).has_value(), is_applied); });
+      (is_applied ? gate(0).after : gate(0).before) = [this, lose](std::string_view fop) {
+        const bool was_lost = has_lost;
+        lose(fop);
+        return has_lost == was_lost ? Errno::ok : Errno::notconn;
+      };
+      EXPECT_TRUE(user.rmdir(name));
+      EXPECT_TRUE(has_lost && !is_on_any_brick(name));
+    });
+}
+
 TEST_F(LostLocks, AHealStartsAgainUnderANewLock) {
   with(2, [&] {
     PathClient user = client(), healer = gated_client();
