@@ -44,7 +44,9 @@ FailedChange judge_failure(const Group& group, const A& answers, Decides decides
   ChildSet common;
   for (const std::size_t child : failed(answers)) {
     const ChildSet alike = refused_as(answers, error_of(child).code);
-    if (!is_unanswered(error_of(child).code) && alike.size() > common.size()) common = alike;
+    if (is_unanswered(error_of(child).code) || alike == common) continue;
+    const bool wins_tie = alike.size() == common.size() && decides(alike) && !decides(common);
+    if (alike.size() > common.size() || wins_tie) common = alike;
   }
   Error error = common.empty() ? most_relevant_error(answers) : error_of(common.front());
   if (!common.empty() && common == (succeeded(answers) | failed(answers)))

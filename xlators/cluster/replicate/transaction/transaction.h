@@ -511,8 +511,9 @@ class Transaction {
       if (attempt_->observe(answers)) return decide(answers, ok, behind);
     if (!failed(answers).empty()) {
       const auto [outcome, refusers, error] = judge_failure(group_, answers, [&](ChildSet alike) {
-        const bool is_undisputed = (ok | behind) - failed_with(answers, Errno::notconn) == alike;
-        return !DataChange<F> && (is_undisputed || alike.size() * 2 > voters()) && is_quorum(alike);
+        // Only a majority can overrule a success.
+        return !DataChange<F> && is_quorum(alike) &&
+               (alike.size() * 2 > voters() || (ok.empty() && has_good_replica(alike)));
       });
       const bool is_certain = outcome == FailedChange::Outcome::unchanged;
       // A copy can fail in the middle of its range, and at another place on each child.

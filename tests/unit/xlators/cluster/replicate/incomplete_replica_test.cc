@@ -1311,6 +1311,18 @@ TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHadLostItsHandle) 
     });
 }
 
+TEST_F(IncompleteReplicaTest, TheRefusalOfTheGoodReplicaStandsIfAStaleOneRefusesDifferently) {
+  for (const std::size_t stale : {0U, 1U})
+    with({.bricks = 2}, [&](GroupClient& client) {
+      const InodePtr directory = make_directory(client, client.root(), "d");
+      without(stale, [&] { make_file(client, directory, "f", ""); });
+      SimGroup::gate(*graph, stale).before = [](std::string_view fop) {
+        return fop == "unlink" ? Errno::isdir : Errno::ok;
+      };
+      EXPECT_EQ(outcome(client, Unlink{.loc = Loc::of(directory, "missing")}), Errno::noent);
+    });
+}
+
 TEST_F(IncompleteReplicaTest, AQuorumsRefusalStandsIfAnotherBrickDoesNotAnswer) {
   for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
     with(plan, [&](GroupClient& client) {
