@@ -173,7 +173,7 @@ std::optional<Error> ChildGroup::known_crash(ChildSet children, const Fd& fd) {
   for (const std::size_t child : children) {
     Call call;
     Ipc ask = lost_writes::request(lost_writes::known_crash_ipc, fd.gfid());
-    if (const auto reply = wind_opened(child, call, ask); lost_writes::is_loss(reply))
+    if (const auto reply = children_[child].xlator->fop(call, ask); lost_writes::is_loss(reply))
       return reply.error();
   }
   return std::nullopt;
@@ -184,7 +184,7 @@ void ChildGroup::record_sync_elsewhere(ChildSet children, const Fd& fd) {
     Call call;
     Ipc tell = lost_writes::request(lost_writes::synced_elsewhere_ipc, fd.gfid());
     // Only protocol/client reports such losses, and it does not fail here.
-    (void)wind_opened(child, call, tell);
+    (void)children_[child].xlator->fop(call, tell);
   }
 }
 

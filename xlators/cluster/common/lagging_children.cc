@@ -212,11 +212,12 @@ void LaggingChildren::recall_if_needed() {
   if (!nursery_.is_closing()) nursery_.spawn([this, away] { tell(away, lag::return_ipc); });
 }
 
+/// protocol/client answers these requests itself. ChildGroup::wind() could wait for the brick.
 void LaggingChildren::tell(ChildSet children, std::uint32_t request) {
   for (const std::size_t child : children) {
     Call call;
     Ipc op{.op = request};
-    if (const auto done = group_.wind_opened(child, call, op); !done)
+    if (const auto done = group_[child].xlator->fop(call, op); !done)
       group_.log().debug("{} has recovered meanwhile", group_[child].xlator->name());
   }
 }

@@ -93,6 +93,17 @@ TEST_P(AtomicNamesTest, ACompleteChangeLeavesNoRecordAndNoHeldFile) {
   });
 }
 
+TEST_P(AtomicNamesTest, AClientLeavesABrickThatHangsBeforeItsGreeting) {
+  run_with_files([&](App& a, App&) {
+    const std::string link = volume.bricks[last()].host + "@a";
+    network.cut(link);
+    this_fiber::sleep_for(15s);
+    network.refuse(link, true);
+    network.black_hole(link, true);
+    EXPECT_LT(time_of([&] { a.mkdir(a.name("e")); }), 15s);
+  });
+}
+
 TEST_P(AtomicNamesTest, AnotherClientSeesTheSpaceOfADeletedFileAtOnce) {
   run_with_files([&](App& a, App& b) {
     const std::string held = "/.glusterfs/unlink/" + a.stat("d/old").gfid.text();
