@@ -198,7 +198,7 @@ Result<Void> BrickDelegations::admit(const Call& call, HolderId sender, const To
   for (;;) {
     const Nanos deadline = table_.recall_others(sender, touched, changes);
     if (deadline <= lane().now() || sender == 0) return Void{};
-    // The sender cannot reconnect, and keeps its locks, until the requests of a lost connection end.
+    // The sender cannot reconnect, and keeps its locks, until its lost connection's requests end.
     if (call.deadline <= lane().now()) return raise(Errno::intr);
     const Nanos next_check = std::min(deadline, lane().now() + std::chrono::seconds(1));
     if (table_.wait_for_others(next_check) == Wake::canceled) return raise(Errno::canceled);

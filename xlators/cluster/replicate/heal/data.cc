@@ -220,13 +220,10 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       for (const std::size_t child : counting.empty() ? plan.sources : counting)
         if (best.empty() || rank(child) >= rank(best.front())) best = ChildSet::of(child);
       // Otherwise the next heal could take a partly written sink for the source.
-      const auto is_usable = [&] {
-        if (are_all_damaged) return true;
+      if (best != plan.sources && !are_all_damaged)
         plan.first_sync = verify_source(call, inode, best.front(), plan.sources, plan.seen);
-        return plan.first_sync != Source::unusable;
-      };
-      if (best != plan.sources &&
-          !(is_usable() && commit_source(call, inode, best.front(), plan))) {
+      if (plan.first_sync == Source::unusable ||
+          (best != plan.sources && !commit_source(call, inode, best.front(), plan))) {
         outcome = Healed::incomplete;
         return std::nullopt;
       }
