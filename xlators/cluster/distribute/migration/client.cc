@@ -298,8 +298,9 @@ Result<Propagation> MigrationClient::cancel_if_target_unknown(Call& call, const 
   TRY_VOID(unless_gone(lock.lock_inode(source, inode, dht_keys::copy_domain, Flock::write)));
   TRY(const auto seen, unless_gone(steps_.read_state(call, inode, source)));
   if (!seen || seen->phase == Phase::linkto) return Propagation::moved;
+  Call guarded = lock.guard(call);
   if (seen->is_active_source() && !seen->peer)
-    TRY_VOID(cancel_migration(call, inode, source, *seen,
+    TRY_VOID(cancel_migration(guarded, inode, source, *seen,
                               Error(Errno::stale, name(), "this client's volfile lacks it")));
   return Propagation::done;
 }
@@ -363,7 +364,20 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
     }
     TRY(const bool has_moved, is_elsewhere(call, inode, child, is_gone));
     if (!has_moved) return reply;
+    if (reply && op.cmd != LockCmd::getlk) release_on_old_location(call, op, copy.fd, child);
   }
+}
+
+/// Other clients that have missed the migration would wait for this lock for ever. Suspends; cost 1
+/// round trip
+void MigrationClient::release_on_old_location(Call& call, const Lk& op, const FdPtr& fd,
+                                              Child child) {
+  Lk release{.fd = fd, .cmd = LockCmd::setlk, .flock = op.flock};
+  release.flock.type = Flock::unlock;
+  // A brick that cannot be reached drops the lock with the connection.
+  if (const Result<Lk::Reply> released = at(child, call, release); !released)
+    log_.debug("<gfid:{}>: cannot release a lock on {}, which the file has left: {}",
+               fd->gfid().text(), child_name(child), describe(released.error()));
 }
 
 Result<Void> MigrationClient::link_at_target(Call& call, const Link& op, Child source) {

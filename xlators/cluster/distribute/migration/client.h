@@ -17,13 +17,14 @@ class UnsyncedWrites;
 /// Bytes of a file.
 struct Extent {
   std::uint64_t offset = 0, size = 0;
+  std::uint32_t own_bytes = 0;  ///< How many of them the request itself has written.
 };
 
 /// The result of propagating a change to a migrating file.
 enum class Propagation : std::uint8_t {
   done,     ///< The file has the change, wherever it ends up.
   moved,    ///< The file has migrated, possibly without the change.
-  dropped,  ///< The change went to a target that was then discarded.
+  dropped,  ///< The change may have gone to a target that was then discarded.
 };
 
 /// An append that a subvolume carried out, and where it put the data. If the file has migrated
@@ -129,6 +130,9 @@ class MigrationClient : Component {
   Result<Propagation> propagate(Call& call, const F& op, const Extent& written,
                                 const InodePtr& inode, Child child, std::optional<LockSet>& lock);
   template <class F>
+  Result<Propagation> verify_after_migration(Call& call, const F& op, const Extent& written,
+                                             Child child);
+  template <class F>
   Result<Void> mirror(Call& call, const F& op, const Extent& written, const InodePtr& inode,
                       Child source, Child target);
   static bool place_append(Write& op, Child child, const std::vector<AppendRecord>& appends);
@@ -139,6 +143,7 @@ class MigrationClient : Component {
   Result<Void> repeat_at_target(Call& call, const F& op, const Extent& written, Child target);
   Result<Lk::Reply> lock_range(Call& call, Lk& op);
   Result<Lk::Reply> lock_where_file_is(Call& call, Lk& op);
+  void release_on_old_location(Call& call, const Lk& op, const FdPtr& fd, Child child);
   /// Whether the error means that the fd has lost a POSIX lock. It must then keep failing.
   bool is_lock_lost(const FdPtr& fd, const Error& error) const;
 

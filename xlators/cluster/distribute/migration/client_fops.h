@@ -288,7 +288,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
         if (propagated == Propagation::dropped) forget_appends(appends, child);
         if (propagated != Propagation::done && attempt < retry_limits::file_fop) {
           const bool may_be_back =
-              propagated == Propagation::moved && appends.empty();  // no append twice
+              propagated == Propagation::dropped || appends.empty();  // no append twice
           TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
           if (has_moved) done_before = *reply;
           if (has_moved) continue;

@@ -34,9 +34,30 @@ Result<typename F::Reply> MigrationClient::send_to(Child child, Call& call, F& o
 /// The bytes that a write covered. With O_APPEND the brick ignores the offset, and other clients
 /// may append at the same time.
 inline Extent extent_of(const Write& op, const Write::Reply& reply) {
-  if (!(op.fd->flags() & O_APPEND)) return {op.offset, op.data.size()};
+  if (!(op.fd->flags() & O_APPEND)) return {op.offset, op.data.size(), reply.written};
   const std::uint64_t begin = reply.prestat.size;
-  return {begin, std::max<std::uint64_t>(reply.poststat.size, begin + op.data.size()) - begin};
+  return {begin, std::max<std::uint64_t>(reply.poststat.size, begin + op.data.size()) - begin,
+          reply.written};
+}
+
+/// `child` answered a change with S+T, and has the ordinary file now. In between, it may have been
+/// discarded as a target, and filled again by another migration. A write is therefore read back,
+/// and any other change is repeated. An xattrop cannot be repeated, and its reply shows no mode.
+/// Suspends; cost 0 to 2 round trips
+template <class F>
+Result<Propagation> MigrationClient::verify_after_migration(Call& call, const F& op,
+                                                            const Extent& written, Child child) {
+  if constexpr (std::same_as<F, Write>) {
+    TRY(const auto now,
+        unless_gone(steps_.read_block(call, Fd::anonymous(op.fd->inode(), O_RDONLY), child,
+                                      written.offset, static_cast<std::uint32_t>(written.size))));
+    if (now && now->to_string().contains(op.data.slice(0, written.own_bytes).to_string()))
+      return Propagation::done;
+    TRY(const bool is_gone_again, has_left(call, op.fd->inode(), child));
+    return is_gone_again ? Propagation::moved : Propagation::dropped;
+  } else {
+    return AnyOf<F, Xattrop, Fxattrop> ? Propagation::done : Propagation::dropped;
+  }
 }
 
 /// `child` answered a change with S+T. Brings the change to the other end, or waits until the
@@ -57,11 +78,11 @@ Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Ex
   if (seen->phase == Phase::linkto) return Propagation::moved;
   if (ChangesData<F> && seen->is_active_source() && !seen->peer)
     return cancel_if_target_unknown(call, inode, child);
-  if (seen->phase != Phase::migrating || !seen->peer)
-    return Propagation::done;  // the migration is over, or S+T is the file's own mode
+  if (seen->phase != Phase::migrating) return verify_after_migration(call, op, written, child);
+  if (!seen->peer) return Propagation::done;  // S+T is the file's own mode
   if (seen->role == MigrationState::Role::target) {
     TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
-    return is_file ? Propagation::done : Propagation::dropped;
+    return is_file ? verify_after_migration(call, op, written, child) : Propagation::dropped;
   }
   if (!seen->is_ashlar_migration()) {
     TRY_VOID(repeat_at_target(call, op, written, *seen->peer));
@@ -76,11 +97,17 @@ Result<Propagation> MigrationClient::propagate(Call& call, const F& op, const Ex
   seen = steps_.read_state(call, inode, child);
   if (!seen) return gone(seen.error());
   if (seen->phase == Phase::linkto) return Propagation::moved;
-  if (seen->phase != Phase::migrating || !seen->peer) return Propagation::done;
-  Result<Void> propagated = mirror(call, op, written, inode, child, *seen->peer);
-  if (!propagated && !lock->is_lost())
-    propagated = cancel_migration(call, inode, child, *seen, propagated.error());
-  if (!lock->is_lost()) return propagated ? Propagation::done : gone(propagated.error());
+  if (seen->phase != Phase::migrating) return verify_after_migration(call, op, written, child);
+  if (!seen->peer) return Propagation::done;
+  Call guarded = lock->guard(call);
+  Result<Void> propagated = mirror(guarded, op, written, inode, child, *seen->peer);
+  const auto is_lost = [&] {
+    return lock->is_lost() || (!propagated && propagated.error().xdata.contains(lost_locks_key) &&
+                               !context_.guard_of(call));
+  };
+  if (!propagated && !is_lost())
+    propagated = cancel_migration(guarded, inode, child, *seen, propagated.error());
+  if (!is_lost()) return propagated ? Propagation::done : gone(propagated.error());
   // The lock was lost during the copy, so others may have written. Copy the source's current
   // content.
   lock.reset();

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
@@ -144,16 +145,6 @@ Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& i
   return Void{};
 }
 
-/// After this no client treats that end as the file, whatever it contains. Suspends; cost 1 round
-/// trip
-Result<Void> MigrationSteps::give_linkto_mode(Call& call, const InodePtr& inode, Child child) {
-  Call own = as_root(call);
-  Setattr op{.loc = Loc::of(inode), .valid = setattr_valid::mode};
-  op.stbuf.mode = S_IFREG | linkto_bits;
-  TRY_VOID(at(child, own, op));
-  return Void{};
-}
-
 Result<Void> MigrationSteps::confirm_source(Call& call, const InodePtr& inode, Child source,
                                             const MigrationState& seen) {
   if (seen.phase != Phase::migrating) return Void{};
@@ -186,9 +177,17 @@ Result<Void> MigrationSteps::copy_acl(Call& call, const InodePtr& inode, Child s
 
 Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Child target,
                                           Child source) {
-  LockSet lock(context_, call);
+  const auto attempt = [&] { return switch_locked(call, inode, target, source); };
+  // A caller that holds locks must start again itself.
+  return context_.guard_of(call) ? attempt() : restart_if_locks_lost(attempt);
+}
+
+Result<bool> MigrationSteps::switch_locked(const Call& caller, const InodePtr& inode, Child target,
+                                           Child source) {
+  LockSet lock(context_, caller);
   Result<Void> locked = lock.lock_inode(source, inode, dht_keys::copy_domain, Flock::write);
   if (!locked && !is_absent(locked.error().code)) return std::unexpected(locked.error());
+  Call call = lock.guard(caller);
   Result<MigrationState> state = read_state(call, inode, target);
   // A discarded target stays as a linkto file only on the hashed subvolume.
   if (!state && is_absent(state.error().code)) return false;
@@ -207,7 +206,8 @@ Result<bool> MigrationSteps::await_switch(Call& call, const InodePtr& inode, Chi
          left->stat.nlink > seen.stat.nlink);
     if (has_gone_on) {
       TRY_VOID(confirm_source(call, inode, source, *left));
-      TRY_VOID(discard_copy(call, inode, target));
+      // The lock is on the source, and a paused client may not yet know that it has lost it.
+      TRY_VOID(discard_copy(call, inode, target, seen.stat.mode));
       reached("migration: an obsolete complete target becomes a linkto file");
       return false;
     }
@@ -259,8 +259,20 @@ Result<Void> MigrationSteps::set_disposable(const Call& caller, const InodePtr& 
   return Void{};
 }
 
-Result<Void> MigrationSteps::discard_copy(Call& call, const InodePtr& inode, Child child) {
-  TRY_VOID(give_linkto_mode(call, inode, child));
+Result<Void> MigrationSteps::discard_copy(Call& call, const InodePtr& inode, Child child,
+                                          std::optional<std::uint32_t> seen_mode) {
+  invariant(call.locks_since != never || context_.guard_of(call) != nullptr,
+            "a copy is not discarded over a connection that is newer than the locks");
+  Call own = as_root(call);
+  Setattr op{.loc = Loc::of(inode), .valid = setattr_valid::mode};
+  op.stbuf.mode = S_IFREG | linkto_bits;
+  if (seen_mode) op.xdata.set_uint(setattr_keys::only_from_mode, *seen_mode & 07777);
+  TRY(const Setattr::Reply reply, at(child, own, op));
+  if (seen_mode && phase_of(reply.poststat) != Phase::linkto) {
+    Error changed = raise(Errno::notconn, "another process has continued the migration").error();
+    changed.xdata.set_int(lost_locks_key, 1);
+    return std::unexpected(std::move(changed));
+  }
   TRY_VOID(set_disposable(call, inode, child));
   return durability_.sync_file(call, inode, child);
 }

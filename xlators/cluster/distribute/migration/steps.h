@@ -57,6 +57,7 @@ class MigrationSteps : Component {
   Result<Void> drop_migration_xattrs(Call& call, const InodePtr& inode, Child child);
   /// Waits until a complete target has replaced the source. If the migrator has died, finishes or
   /// undoes the migration. Returns true if the target is the file, and false if the source is.
+  /// The target can also be the file through a later migration, which has replaced its content.
   /// Suspends
   Result<bool> await_switch(Call& call, const InodePtr& inode, Child target, Child source);
   /// Applies `change` to the mode by compare-and-swap, starting from the mode `seen`. If a client
@@ -71,13 +72,16 @@ class MigrationSteps : Component {
   /// Suspends; cost 1 round trip
   Result<Void> set_disposable(const Call& call, const InodePtr& inode, Child child);
   /// Turns one end of a migration into a linkto file that power loss cannot turn back into the
-  /// file. The other end must be durable. Suspends; cost 3 round trips
-  Result<Void> discard_copy(Call& call, const InodePtr& inode, Child child);
+  /// file. The other end must be durable.
+  /// seen_mode  if given, an end with another mode stays, and this fails as if a lock were lost
+  /// Suspends; cost 3 round trips
+  Result<Void> discard_copy(Call& call, const InodePtr& inode, Child child,
+                            std::optional<std::uint32_t> seen_mode = {});
 
  private:
   Result<Void> copy_block(Call& call, const CopyEnds& ends, std::uint64_t offset,
                           std::uint32_t size, bool& at_end);
-  Result<Void> give_linkto_mode(Call& call, const InodePtr& inode, Child child);
+  Result<bool> switch_locked(const Call& caller, const InodePtr& inode, Child target, Child source);
   Result<Void> copy_acl(Call& call, const InodePtr& inode, Child source, Child target);
 
   Durability& durability_;

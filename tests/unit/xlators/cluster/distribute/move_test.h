@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "tests/unit/xlators/cluster/distribute/volume_test.h"
+#include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 #include "xlators/cluster/distribute/distribute.h"
 #include "xlators/cluster/distribute/migration/migrator.h"
 
 namespace ashlar::distribute {
 
 /// Files that lie elsewhere than where their names hash to, and clients that move them there.
-class MoveTest : public VolumeTest {
+class MoveTest : public GatedVolumeTest {
  public:
   struct File {
     std::string name;
