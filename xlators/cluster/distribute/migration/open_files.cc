@@ -38,18 +38,22 @@ void OpenFiles::follow(const Gfid& gfid) {
   ++known->reports;
   // Each brick of a set reports the migration.
   if (std::exchange(known->is_search_due, true)) return;
-  retry_in_background({}, {}, [this, weak = std::weak_ptr(known)](Call& call) -> Result<Void> {
+  auto search = [this, weak = std::weak_ptr(known),
+                 handled = known->reports - 1](Call& call) mutable -> Result<Void> {
     const std::shared_ptr<OpenFile> file = weak.lock();
     if (!file) return Void{};
-    file->is_search_due = false;
-    Result<Void> opened = open_where_it_is(call, *file);
-    if (opened || file->is_search_due) return Void{};
-    file->is_search_due = is_transient(opened.error().code);
-    if (!file->is_search_due)
+    const std::uint64_t reports = file->reports;
+    file->is_search_due = handled != reports;
+    if (!file->is_search_due) return Void{};
+    const Result<Void> opened = open_where_it_is(call, *file);
+    if (opened || !is_transient(opened.error().code)) handled = reports;
+    if (!opened && handled == file->reports)
       log_.warning("<gfid:{}> has migrated, and is lost if it is deleted before its next use: {}",
                    file->inode->gfid().text(), describe(opened.error()));
-    return opened;
-  });
+    // A stale replica that is a retired source reports each open, so the pauses must keep growing.
+    return raise(Errno::notconn);
+  };
+  retry_in_background({}, {}, std::move(search));
 }
 
 Result<Void> OpenFiles::keep_open(const Call& caller, const Gfid& gfid, Child child) {

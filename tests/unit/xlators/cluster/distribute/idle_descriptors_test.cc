@@ -84,6 +84,29 @@ TEST_F(IdleDescriptors, KeepAFileThatIsDeletedAfterItsMigration) {
   });
 }
 
+TEST_F(IdleDescriptors, AreNotReopenedWithoutPauseForOneReplicaThatIsARetiredSource) {
+  replicas = 3;
+  group_options = {{"quorum-type", "auto"}, {"metadata-self-heal", "off"}};
+  with(6, [&] {
+    PathClient user = gated_client();
+    const File file = make(user, "old", 0, replicas);
+    const FdPtr fd = open(user, file.name);
+    this_fiber::sleep_for(3s);
+    mark(2, file, "x", "vol-replicate-1");
+    for (const std::size_t brick : {0U, 1U})
+      ASSERT_EQ(::setxattr(on_brick(brick, file.name).c_str(), "trusted.afr.vol-client-2",
+                           "\0\0\0\0\0\0\0\1\0\0\0\0", 12, 0),
+                0);
+    gate(2).seen.clear();
+    ASSERT_TRUE(send_to_brick(2, Setattr{.loc = Loc::of(fd->inode()),
+                                         .stbuf = {.mode = S_IFREG | S_ISVTX},
+                                         .valid = setattr_valid::mode}));
+    this_fiber::sleep_for(1s);
+    const std::ptrdiff_t opens = std::ranges::count(gate(2).seen, "open");
+    EXPECT_TRUE(opens > 1 && opens < 20) << opens;
+  });
+}
+
 /// Another client's descriptor keeps the retired source on its bricks.
 TEST_F(IdleDescriptors, AreNotOpenedOnARetiredSource) {
   with_each_type([&] {
