@@ -29,13 +29,14 @@ std::uint64_t Healer::window() const {
 
 /// Takes the lock once for each window, so that clients get their turn. Their writes also go to the
 /// sinks and raise the version there, so a sink that missed one ends with a different version.
-Result<Healed> Healer::heal_data(Call& call, const InodePtr& inode) {
-  return with_healer_lock(call, inode, [&]() -> Result<Healed> {
+Result<Healed> Healer::heal_data(Call& caller, const InodePtr& inode) {
+  return with_healer_lock(caller, inode, [&]() -> Result<Healed> {
     const FdPtr fd = Fd::anonymous(inode, O_RDWR);
     DataPlan plan;
     bool is_planned = false;
     for (std::uint64_t offset = 0;;) {
       if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      Call call = own_call(caller);  // a source may reconnect between two windows
       HeldLock held(group_, inode, {}, call);
       TRY_VOID(held.begin(false));
       Result<Void> done = Void{};

@@ -8,9 +8,12 @@
 
 namespace ashlar::disperse {
 
+/// A brick drops heal's locks with the connection, so this call's requests fail on a later one.
 Call Healer::own_call(const Call& caller) const {
   const bool only_looks = caller.pid == pids::heal_info;
-  return {.pid = only_looks ? caller.pid : pids::self_heal, .priority = Priority::least};
+  return {.pid = only_looks ? caller.pid : pids::self_heal,
+          .priority = Priority::least,
+          .locks_since = group_.lane().now()};
 }
 
 HealWork::Policy Healer::heal_policy() const {

@@ -49,7 +49,10 @@ class Healer final : public HealWork {
   Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
                             std::uint64_t offset, std::uint32_t bytes) override;
   Xattrop zeros(const InodePtr& inode) const override;
-  Result<std::size_t> clean_up(Call& call) override { return anonymous_.clean(call); }
+  Result<std::size_t> clean_up(Call& caller) override {
+    Call call = own_call(caller);
+    return anonymous_.clean(call);
+  }
 
  private:
   /// The state of an object on all bricks that are up, read without a lock.
@@ -103,7 +106,7 @@ class Healer final : public HealWork {
 
   // data.cc
   std::uint64_t window() const;
-  Result<Healed> heal_data(Call& call, const InodePtr& inode);
+  Result<Healed> heal_data(Call& caller, const InodePtr& inode);
   Result<Void> plan_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan);
   Result<Void> rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan,
                              std::uint64_t begin, std::uint64_t end);

@@ -1282,5 +1282,38 @@ TEST_F(DurabilityTest, HealSyncsAnInterruptedTruncationBeforeItCutsTheFragments)
   }));
 }
 
+TEST_F(DurabilityTest, HealCutsNoFragmentAfterItHasLostItsLocks) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail("fsync", brick, Errno::notconn);
+    EXPECT_FALSE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = 2048}));
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*scene.graph, brick).before = [](std::string_view) { return Errno::notconn; };
+    scene.stop_client();
+    auto daemon = start_daemon(group);
+    std::size_t delayed = 0;
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*daemon, brick).before = [&, brick](std::string_view fop) {
+        if (fop != "ftruncate" || ++delayed > group.size()) return Errno::ok;
+        group.network.cut(SimGroup::host(brick));
+        this_fiber::sleep_for(30s);
+        return Errno::ok;
+      };
+    this_fiber::sleep_for(12s);
+    EXPECT_EQ(delayed, group.size());
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient writer(*graph, 2);
+    this_fiber::sleep_for(1s);
+    FdPtr fd = open_file(writer, "f");
+    EXPECT_TRUE(writer.write(fd, 0, scene.content) && writer.send(Fsync{.fd = fd}));
+    fd = {};
+    this_fiber::sleep_for(40s);
+    graph->stop();
+    daemon->stop();
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar::durability
