@@ -1,6 +1,7 @@
 // What the gateway has acknowledged survives the power loss of all bricks.
 #include "tests/sim/s3/simulated_gateway.h"
 #include "tests/unit/xlators/protocol/s3/text_source.h"
+#include "xlators/protocol/s3/store/files.h"
 
 namespace ashlar::sim {
 namespace {
@@ -66,6 +67,36 @@ TEST_P(S3Durability, EachStepOfAMultipartUpload) {
             .element("ETag");
     ASSERT_TRUE(etag.ends_with("-1&quot;")) << etag;
     expect_object(gateway, path, "part", '"' + etag.substr(6, 34) + '"');
+  });
+}
+
+TEST(S3Completion, ALateChangeOfAnEarlierCompletionDoesNotReachTheObject) {
+  SimulatedGateway::run("distribute", 1, [](SimulatedGateway& gateway) {
+    const std::string id = "uploadId=" + gateway.create_upload("/bucket/m"), data(5 << 20, 'p');
+    const std::string parts =
+        "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>" +
+        gateway.request("PUT", "/bucket/m?partNumber=1&" + id, data).header("ETag") +
+        "</ETag></Part></CompleteMultipartUpload>";
+    gateway.stop();
+    gateway.start(
+        {{.type = "debug/error-gen",
+          .options = {{"failure", "100"}, {"error-no", "EIO"}, {"enable", "rename,unlink"}}}});
+    EXPECT_NE(gateway.request("POST", "/bucket/m?" + id, parts).status, 200);
+    const Log log("test");
+    GfidSequence gfids;
+    const s3::Files files(gateway.site.client().top(), log, gfids, {.pid = 1});
+    const InodePtr bucket = files.find(files.inodes().root(), "bucket").value().value().inode;
+    FdPtr data_file;
+    for (const std::string& name : gateway.entries())
+      if (const auto node = files.find(bucket, name);
+          node && *node && (*node)->stat.size == data.size())
+        data_file = files.open((*node)->inode, O_RDWR).value();
+    ASSERT_TRUE(data_file);
+    gateway.stop();
+    gateway.start();
+    EXPECT_EQ(gateway.request("POST", "/bucket/m?" + id, parts).status, 200);
+    EXPECT_TRUE(files.send(Ftruncate{.fd = data_file, .offset = 1}));
+    EXPECT_EQ(gateway.request("GET", "/bucket/m", "", fields({{"range", "bytes=-3"}})).body, "ppp");
   });
 }
 

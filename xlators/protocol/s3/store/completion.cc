@@ -140,6 +140,8 @@ class Assembly {
   /// Whether every part that is in the data file is at its final offset, nothing else there is
   /// needed, and nobody else can change the file.
   bool can_use_data_file(const Node& file, const Upload::Parts& stored) const {
+    // The completion that has sealed the file may only be paused, and then goes on changing it.
+    if (layout_.is_sealed) return false;
     // An interrupted completion can leave the file with a second name, which is an object's.
     if (!file.stat.is_regular() || file.stat.nlink != 1 || file.stat.uid != files_.call().uid)
       return false;
