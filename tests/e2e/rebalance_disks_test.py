@@ -40,6 +40,11 @@ def filled_volume(box, form, file_system, options=()):
     volume = DiskVolume.on_disks(box.node(), form, file_system, options)
     mount = volume.node.mount(volume.node, volume.name)
     expected = fill(mount)
+    # A dispersed file returns to the state that a client has synced, even if its fragments are on disk.
+    for path in mount.path.rglob("*"):
+        if path.is_file():
+            with open(path, "rb") as file:
+                os.fsync(file.fileno())
     mount.unmount()
     volume.sync()
     return volume, expected
