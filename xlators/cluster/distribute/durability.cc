@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 
 namespace ashlar::distribute {
 
@@ -47,10 +48,14 @@ Result<Unlink::Reply> Durability::unlink_on(Child child, Call& call, Unlink& op)
     const std::uint64_t connection = connections_[child];
     TRY_VOID(commit_names(call, op.loc.parent, child));
     if (connection == connections_[child]) return reply;
-    // The sync may have reached a brick that lost power in between.
+    // The sync may have reached a brick that lost power in between. Another client may also have
+    // used the name again.
     Unlink again = plain;
+    if (op.loc.inode) again.xdata.set_gfid(replace_condition::key, op.loc.gfid());
     const Result<Unlink::Reply> removed = at(child, call, again);
-    if (!removed && !is_absent(removed.error().code)) return removed;
+    if (!removed && !is_absent(removed.error().code) &&
+        !replace_condition::is_refusal(removed.error()))
+      return removed;
   }
 }
 

@@ -31,6 +31,7 @@
 #include "protocol/delegation.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
+#include "protocol/names/source_condition.h"
 #include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
@@ -62,6 +63,8 @@ struct RenameFops::FileRename {
     request.from.inode = inode;
     request.to.inode = victim_inode;
     request.xdata.erase(s3_keys::durable_name);
+    // A single step can outlive its locks, and the old name may be a linkto file by then.
+    if (!needs_record()) request.xdata.set_gfid(source_condition::key, from.stat.gfid);
     if (drops_condition()) request.xdata.erase(replace_condition::key);
     if (replaces_elsewhere()) request.xdata.set_uint(rename_keys::replaced_uid, to.stat.uid);
     return request;

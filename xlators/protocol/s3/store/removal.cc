@@ -33,7 +33,7 @@ Result<Absence> remove_in(const Files& files, const InodePtr& directory, const K
     TRY_VOID(drop_directory_object(files, *node));
     return Absence::needs_sync;
   }
-  Unlink op{.loc = Loc::of(directory, key.name())};
+  Unlink op{.loc = Loc::of(directory, key.name(), node->inode)};
   op.xdata.set_int(unlink_keys::durable_unlink, 1);
   TRY_VOID(files.send(std::move(op)));
   return Absence::durable;

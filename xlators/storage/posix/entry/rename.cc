@@ -6,6 +6,7 @@
 #include "protocol/cluster/file_lock.h"
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
+#include "protocol/names/source_condition.h"
 #include "protocol/recycle/deletion.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
@@ -62,9 +63,11 @@ Result<Void> check_deletion(const Rename& op, int from_dir, const Operand& sourc
   return check_parent_xattr(bin, op.xdata, origin);
 }
 
-/// Checks that the request is meant for the object that it would replace.
-Result<Void> check_victim(const Rename& op, const Operand& source, const Operand& victim,
-                          std::string_view origin) {
+/// Checks that the request is meant for the objects that it would move and replace.
+Result<Void> check_operands(const Rename& op, const Operand& source, const Operand& victim,
+                            std::string_view origin) {
+  if (op.xdata.get_gfid(source_condition::key).value_or(source.gfid) != source.gfid)
+    return fail(Errno::stale, origin, "the old name leads to another object");
   if (op.xdata.contains(replace_condition::key)) {
     const std::optional<Gfid> expected = replace_condition::expected_in(op.xdata);
     if (!expected) return fail(Errno::inval, origin, "the condition of the rename is not a gfid");
@@ -258,7 +261,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   };
   if (source.gfid.is_null() || (victim.exists && victim.gfid.is_null()))
     TRY_VOID(offload_brief(identify));
-  TRY_VOID(check_victim(op, source, victim, name()));
+  TRY_VOID(check_operands(op, source, victim, name()));
   InodePtr inode;
   if (!source.gfid.is_null()) inode = inodes().intern(source.gfid, source.st.st_mode);
   Object* object = inode ? &object_of(*inode) : nullptr;

@@ -164,6 +164,32 @@ TEST_F(LostLocks, ARenameStartsAgainBeforeItsCommitPoint) {
   });
 }
 
+TEST_F(LostLocks, ARenameWithinASubvolumeDoesNotMoveAnotherClientsLinktoFile) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string from = name_on(0, "", "from"), to = name_on(0, "", "to");
+    const std::string far = name_on(1, "", "far");
+    for (const std::string& name : {from, to, far}) ASSERT_TRUE(other.make_file(name, name));
+    gate(0).before = lose_at("rename", 2, [&] { EXPECT_TRUE(other.rename(far, from)); });
+    EXPECT_TRUE(user.rename(from, to));
+    EXPECT_TRUE(has_lost);
+    EXPECT_EQ(client().content(to).value_or(""), far);
+  });
+}
+
+TEST_F(LostLocks, ADurableUnlinkSparesTheNextFileOfItsName) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = name_on(0, "", "f");
+    ASSERT_TRUE(other.make_file(name, "first"));
+    gate(0).before = lose_at("fsyncdir", 1, [&] { EXPECT_TRUE(other.make_file(name, "second")); });
+    Unlink op{.loc = Loc::of(user.root(), name, user.inode(user.stat(name).value()))};
+    op.xdata.set_int(unlink_keys::durable_unlink, 1);
+    EXPECT_TRUE(user.send(op));
+    EXPECT_EQ(other.content(name).value_or(""), "second");
+  });
+}
+
 TEST_F(LostLocks, ANewNameIsWithdrawnIfAnotherClientHasTakenIt) {
   for (const std::string_view fop : {"create", "symlink", "link"})
     with(2, [&] {
