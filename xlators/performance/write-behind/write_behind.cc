@@ -142,7 +142,9 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   WriteQueue& queue_of(const InodePtr& inode);
   template <class F>
   Result<Void> wait_written(const InodePtr& inode);
+  std::vector<InodePtr> unwritten_files() const;
   Result<Void> wait_all_written();
+  Result<Void> drain_before_unlock();
   Result<Fsync::Reply> sync(Call& call, Fsync op, WriteQueue& queue);
   Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
@@ -219,14 +221,35 @@ Result<Void> WriteBehind::wait_written(const InodePtr& inode) {
   return Void{};  // fsync and close report the failure
 }
 
-/// Waits for the writes to all files that were acknowledged until now. Suspends.
-Result<Void> WriteBehind::wait_all_written() {
+std::vector<InodePtr> WriteBehind::unwritten_files() const {
   std::vector<InodePtr> pending;
   for (const WriteQueue* queue : queues_)
     if (!queue->empty()) pending.emplace_back(&queue->inode());
   // An order by addresses would keep the simulator from replaying a history.
   std::ranges::sort(pending, {}, [](const InodePtr& inode) { return inode->gfid(); });
-  for (const InodePtr& inode : pending) TRY_VOID(wait_written<Lk>(inode));
+  return pending;
+}
+
+/// Waits for the writes to all files that were acknowledged until now. Suspends.
+Result<Void> WriteBehind::wait_all_written() {
+  for (const InodePtr& inode : unwritten_files()) TRY_VOID(wait_written<Lk>(inode));
+  return Void{};
+}
+
+/// As wait_all_written(), but no failed write is left that could overwrite the data of the lock's
+/// next holder. Such a write gets a few retries, and its descriptor then reports the loss.
+/// Suspends.
+Result<Void> WriteBehind::drain_before_unlock() {
+  constexpr Nanos retry_time = std::chrono::seconds(3);
+  Nanos deadline = never;
+  for (const InodePtr& inode : unwritten_files()) {
+    WriteQueue* queue = find_queue(inode);
+    if (!queue || queue->empty() || queue->wait_written()) continue;
+    deadline = std::min(deadline, lane().now() + retry_time);
+    if (queue->wait_until_empty(deadline) == Wake::canceled) return raise(Errno::canceled);
+    if (Result<Void> drained = queue->drain(); !drained && drained.error() == Errno::canceled)
+      return drained;
+  }
   return Void{};
 }
 
@@ -383,7 +406,7 @@ Result<Flush::Reply> WriteBehind::fop(Call& call, Flush& op) {
 Result<Flush::Reply> WriteBehind::flush(Call& call, Flush& op, WriteQueue& queue) {
   const Result<Void> drained = queue.drain();
   if (queue.was_locked)
-    (void)wait_all_written();  // see Lk; each file's own close reports its errors
+    (void)drain_before_unlock();  // see Lk; each file's own close reports its errors
   // The flush is passed on even after a failed write, because it releases the owner's locks.
   Result<Flush::Reply> flushed = next(call, op);
   if (!drained) return std::unexpected(drained.error());
@@ -422,7 +445,7 @@ Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
     return next(call, op);
   }
   queue.flush_began();
-  Result<Void> waited = wait_all_written();
+  Result<Void> waited = drain_before_unlock();
   Result<Lk::Reply> reply = waited ? next(call, op) : std::unexpected(waited.error());
   queue.flush_ended();
   return reply;

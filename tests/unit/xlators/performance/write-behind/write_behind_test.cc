@@ -457,6 +457,30 @@ TEST_F(WriteBehindTest, ALockIsGivenBackAfterAllWrites) {
   });
 }
 
+TEST_F(WriteBehindTest, AFailedWriteIsNotRetriedAfterAnUnlock) {
+  with_file([&] {
+    const FdPtr lock(new Fd(inode(8), O_RDWR));
+    Call call;
+    for (const auto outage : {500ms, 10'000ms}) {
+      ASSERT_TRUE(
+          send(call, Lk{.fd = lock, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+      failure = Errno::nospc;
+      ASSERT_TRUE(write(0, "late"));
+      Nursery disk;
+      disk.spawn([&] {
+        this_fiber::sleep_for(outage);
+        failure = Errno::ok;
+      });
+      EXPECT_TRUE(
+          send(call, Lk{.fd = lock, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}}));
+      content = "next";
+      this_fiber::sleep_for(15s);
+      EXPECT_EQ(content, "next");
+      EXPECT_EQ(fsync(), outage < 1s ? Errno::ok : Errno::nospc);
+    }
+  });
+}
+
 TEST_F(WriteBehindTest, ACloseWaitsForTheDataAndKeepsNoState) {
   with_file([&] {
     write(0, "data");
