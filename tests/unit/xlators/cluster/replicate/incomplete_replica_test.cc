@@ -493,6 +493,24 @@ TEST_F(IncompleteReplicaTest, HealDoesNotRelyOnALockThatABrickLostWhileAnotherOn
 
 // --- Counters -----------------------------------------------------------------------------------
 
+TEST_F(IncompleteReplicaTest, ADirtyDeletedFileTakesACountOnlyIfItsReplicasAgree) {
+  for (const bool do_agree : {true, false})
+    with({}, [&](GroupClient& client) {
+      make_file(client, "f", "");
+      const FdPtr fd = open_file(client, "f");
+      ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+      settle();
+      const std::string kept = "/.glusterfs/unlink/" + fd->gfid().text();
+      for (std::size_t brick = 0; brick < group->size(); ++brick)
+        set_xattr(group->path(brick) + kept, "trusted.afr.dirty", {"\0\0\0\0\0\0\0\1\0\0\0\0", 12});
+      if (!do_agree) set_xattr(group->path(1) + kept, "trusted.counter", "12345678");
+      Fxattrop add{.fd = fd, .flags = XattropFlags::add64};
+      add.dict.set_bytes(DictKey("trusted.counter"), std::string(8, '\1'));
+      add.xdata.set_int(counter_keys::was_read, 1);
+      EXPECT_EQ(client.send(add).has_value(), do_agree);
+    });
+}
+
 TEST_F(IncompleteReplicaTest, TheHealOfACounterWaitsForAnotherHolderOfTheLock) {
   with({}, [&](GroupClient& client) {
     make_file(client, "f", "");
