@@ -243,16 +243,35 @@ Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Ch
   });
 }
 
+/// Returns no bytes if `child` lacks the file. Suspends; cost 1 round trip
+Result<std::string> MigrationClient::read_back(Call& call, const InodePtr& inode, Child child,
+                                               const Extent& extent) {
+  TRY(const auto bytes,
+      unless_gone(steps_.read_block(call, Fd::anonymous(inode, O_RDONLY), child, extent.offset,
+                                    static_cast<std::uint32_t>(extent.size))));
+  return bytes ? bytes->to_string() : std::string();
+}
+
 /// Prepares an append for repetition on `child`. The data must not appear twice, so it is written
 /// at the offset that it had on the source. Returns true if `child` already has it, because the
-/// file has come back.
-/// Does not suspend
-bool MigrationClient::place_append(Write& op, Child child,
-                                   const std::vector<AppendRecord>& appends) {
-  if (appends.empty()) return false;
-  if (std::ranges::find(appends, child, &AppendRecord::child) != appends.end()) return true;
-  if (!appends.back().was_file) return false;
-  const Extent& extent = appends.back().extent;
+/// file has come back. If the file has other data there, the append went to a target that was then
+/// discarded, and it remains an append.
+/// Suspends; cost 0 to 2 round trips
+Result<bool> MigrationClient::place_append(Call& call, Write& op, Child child,
+                                           std::vector<AppendRecord>& appends) {
+  const auto here = std::ranges::find(appends, child, &AppendRecord::child);
+  const bool is_back = here != appends.end();
+  if (!is_back && (appends.empty() || !appends.back().was_file)) return false;
+  const Extent extent = (is_back ? *here : appends.back()).extent;
+  TRY(const std::string found, read_back(call, op.fd->inode(), child, extent));
+  // A migrator of GlusterFS or of an earlier release can leave a hole for the append.
+  const bool is_hole =
+      !is_back && found.size() == extent.size && found.ends_with(std::string(op.data.size(), '\0'));
+  if (!is_hole && !has_own_bytes(found, op, extent)) {
+    TRY(const bool is_gone_again, has_left(call, op.fd->inode(), child));
+    if (!is_gone_again) appends.clear();
+  }
+  if (appends.empty() || is_back) return !appends.empty();
   op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
   op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
   op.offset = extent.offset + extent.size - op.data.size();
@@ -335,7 +354,7 @@ Result<Lk::Reply> MigrationClient::lock_range(Call& call, Lk& op) {
 Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
   const InodePtr inode = op.fd->inode();
   const bool only_gives_up = op.flock.type == Flock::unlock;
-  for (int attempt = 1;; ++attempt) {
+  for (int attempt = 1; attempt <= retry_limits::file_fop; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     Lk copy = op;
     Result<Lk::Reply> reply = send_to(child, call, copy);
@@ -346,7 +365,9 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
       return reply;
     const bool is_gone = !reply && is_absent(reply.error().code);
     const bool is_refused = !reply ? !is_gone : op.cmd == LockCmd::getlk;
-    if (attempt == retry_limits::file_fop || (only_gives_up && reply)) return reply;
+    const bool is_granted = reply && op.cmd != LockCmd::getlk;
+    if ((attempt == retry_limits::file_fop && !is_granted) || (only_gives_up && reply))
+      return reply;
     if (!is_gone) {
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> now = send_to(child, call, look);
@@ -362,10 +383,15 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
         continue;
       }
     }
-    TRY(const bool has_moved, is_elsewhere(call, inode, child, is_gone));
-    if (!has_moved) return reply;
-    if (reply && op.cmd != LockCmd::getlk) release_on_old_location(call, op, copy.fd, child);
+    const Result<bool> has_moved = is_elsewhere(call, inode, child, is_gone);
+    if (has_moved == false) return reply;
+    // A file with earlier locks has not migrated, and the release would take those too.
+    const FdState* state = op.fd->slots().get<FdState>(index());
+    if (is_granted && (has_moved || !state || !state->has_locks))
+      release_on_old_location(call, op, copy.fd, child);
+    TRY_VOID(has_moved);
   }
+  return raise(Errno::notconn, describe_pursuit(*inode));
 }
 
 /// Other clients that have missed the migration would wait for this lock for ever. Suspends; cost 1

@@ -107,7 +107,7 @@ class MigrationClient : Component {
   Result<bool> reached_old_location(Call& call, const F& op, typename F::Reply& reply, Child child);
   template <class F>
   Result<std::optional<typename F::Reply>> reply_if_applied(
-      Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
+      Call& call, F& op, Child child, std::vector<AppendRecord>& appends,
       const std::optional<typename F::Reply>& done_before);
   template <class F>
   Result<bool> must_repeat(Call& call, const F& op, const F& sent,
@@ -135,7 +135,9 @@ class MigrationClient : Component {
   template <class F>
   Result<Void> mirror(Call& call, const F& op, const Extent& written, const InodePtr& inode,
                       Child source, Child target);
-  static bool place_append(Write& op, Child child, const std::vector<AppendRecord>& appends);
+  Result<std::string> read_back(Call& call, const InodePtr& inode, Child child,
+                                const Extent& extent);
+  Result<bool> place_append(Call& call, Write& op, Child child, std::vector<AppendRecord>& appends);
   template <class F>
   Result<bool> keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,
                                    std::optional<LockSet>& lock);

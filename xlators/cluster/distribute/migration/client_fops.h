@@ -69,8 +69,8 @@ bool has_met_linkto(const F& op, const typename F::Reply& reply) {
     return false;
 }
 
-inline std::string describe_failed_chmod(const Inode& file) {
-  return fmt::format("<gfid:{}>: the file migrated during each of {} attempts to change its mode",
+inline std::string describe_pursuit(const Inode& file) {
+  return fmt::format("<gfid:{}>: the file migrated during each of {} attempts of the request",
                      file.gfid().text(), retry_limits::file_fop);
 }
 
@@ -129,17 +129,19 @@ Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
 
 /// Appends and xattrops must not take effect twice. Returns the reply if the file arrived on
 /// `child` with the effect of `op`. Otherwise prepares `op` to be sent there.
-/// Suspends; cost 0, or 1 round trip
+/// Suspends; cost 0 to 3 round trips
 template <class F>
 Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
-    Call& call, F& op, Child child, const std::vector<AppendRecord>& appends,
+    Call& call, F& op, Child child, std::vector<AppendRecord>& appends,
     const std::optional<typename F::Reply>& done_before) {
-  if constexpr (std::same_as<F, Write>)
-    if (place_append(op, child, appends)) {
+  if constexpr (std::same_as<F, Write>) {
+    TRY(const bool is_there, place_append(call, op, child, appends));
+    if (is_there) {
       Fstat look{.fd = Fd::anonymous(inode_of(op), O_RDONLY)};
       TRY(const Fstat::Reply now, at(child, call, look));
       return appended_before(op, now.stat);
     }
+  }
   if constexpr (AnyOf<F, Xattrop, Fxattrop>)
     if (done_before && op.xdata.contains(counter_keys::was_read)) {
       TRY(const bool is_added, has_counters(call, inode_of(op), child, op.dict, done_before->dict));
@@ -171,6 +173,11 @@ Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent
       if (!is_in_file) forget_appends(appends, child);
       return true;
     }
+  if (reply && !AnyOf<F, Xattrop, Fxattrop>) {
+    // A linkto file has answered, and a migration may have made it the file since.
+    TRY(const bool is_still_linkto, has_left(call, inode_of(op), child));
+    if (!is_still_linkto) return true;
+  }
   if constexpr (FdFop<F>)
     if (reply || is_refused) TRY_VOID(check_not_retired(call, sent.fd, child));
   return is_refused;
@@ -241,7 +248,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
   std::optional<typename F::Reply> done_before;
   std::vector<AppendRecord> appends;
   const Nanos sent_at = std::same_as<F, Fsync> ? lane().now() : Nanos(0);
-  for (int attempt = 1;; ++attempt) {
+  for (int attempt = 1; attempt <= retry_limits::file_fop; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     F copy = op;
     TRY(auto known, reply_if_applied(call, copy, child, appends, done_before));
@@ -269,7 +276,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
       if (reply && (copy.fd->flags() & O_APPEND))
         appends.push_back({child, written, !may_have_moved});
     }
-    if (may_have_moved && attempt < retry_limits::file_fop) {
+    if (may_have_moved && (reply || attempt < retry_limits::file_fop)) {
       TRY(const bool is_repeated, must_repeat(call, op, copy, reply, child, appends));
       if (is_repeated) continue;
     }
@@ -278,18 +285,13 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
       if (done_before && was_done_before(op, reply.error().code)) return *std::move(done_before);
       return reply;
     }
-    if (has_met_linkto(copy, *reply)) {
-      if (attempt < retry_limits::file_fop) continue;  // the migration was rolled back
-      return raise(Errno::again, describe_failed_chmod(*inode));
-    }
+    if (has_met_linkto(copy, *reply)) continue;  // the migration was rolled back
     if constexpr (MustReachBoth<F>) {
       if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
         TRY(const Propagation propagated, propagate(call, op, written, inode, child, copy_lock));
         if (propagated == Propagation::dropped) forget_appends(appends, child);
-        if (propagated != Propagation::done && attempt < retry_limits::file_fop) {
-          const bool may_be_back =
-              propagated == Propagation::dropped || appends.empty();  // no append twice
-          TRY(const bool has_moved, is_elsewhere(call, inode, child, may_be_back));
+        if (propagated != Propagation::done) {
+          TRY(const bool has_moved, is_elsewhere(call, inode, child, true));
           if (has_moved) done_before = *reply;
           if (has_moved) continue;
           if constexpr (ChangesData<F> && FdFop<F>)
@@ -304,6 +306,7 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
     hide_migration_in<F>(*reply, xattrs_);
     return reply;
   }
+  return raise(Errno::notconn, describe_pursuit(*inode));
 }
 
 /// As for an inode, but asks through the fd of `op` if it has one. Suspends; cost 1 round trip

@@ -40,6 +40,11 @@ inline Extent extent_of(const Write& op, const Write::Reply& reply) {
           reply.written};
 }
 
+/// Whether `found`, the present content of the extent, includes what the write has stored.
+inline bool has_own_bytes(std::string_view found, const Write& op, const Extent& extent) {
+  return found.contains(op.data.slice(0, extent.own_bytes).to_string());
+}
+
 /// `child` answered a change with S+T, and has the ordinary file now. In between, it may have been
 /// discarded as a target, and filled again by another migration. A write is therefore read back,
 /// and any other change is repeated. An xattrop cannot be repeated, and its reply shows no mode.
@@ -48,11 +53,8 @@ template <class F>
 Result<Propagation> MigrationClient::verify_after_migration(Call& call, const F& op,
                                                             const Extent& written, Child child) {
   if constexpr (std::same_as<F, Write>) {
-    TRY(const auto now,
-        unless_gone(steps_.read_block(call, Fd::anonymous(op.fd->inode(), O_RDONLY), child,
-                                      written.offset, static_cast<std::uint32_t>(written.size))));
-    if (now && now->to_string().contains(op.data.slice(0, written.own_bytes).to_string()))
-      return Propagation::done;
+    TRY(const std::string found, read_back(call, op.fd->inode(), child, written));
+    if (has_own_bytes(found, op, written)) return Propagation::done;
     TRY(const bool is_gone_again, has_left(call, op.fd->inode(), child));
     return is_gone_again ? Propagation::moved : Propagation::dropped;
   } else {

@@ -40,6 +40,10 @@ class LateClient : public MoveTest {
       return Errno::ok;
     };
   }
+  void discard_target() {
+    mark(file.target, file, "x", "vol-client-0");
+    EXPECT_EQ(::chmod(on_brick(file.target, file.name).c_str(), S_ISVTX), 0);
+  }
   void expect_content(const char* content) {
     EXPECT_TRUE(has_migrated);
     file.content = content;
@@ -82,20 +86,68 @@ TEST_F(LateClient, RepeatsATruncationThatWasDiscardedWithAnEarlierTarget) {
   });
 }
 
-TEST_F(LateClient, LeavesNoLockOnTheRetiredSource) {
+TEST_F(LateClient, RepeatsAWriteThatReachedALinktoFileBeforeTheFileArrivedThere) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const FdPtr fd = Fd::anonymous(open_obsolete_target(user, O_RDWR)->inode(), O_RDWR);
+    discard_target();
+    gate(file.target).after = migrate_at("write", 0);
+    EXPECT_TRUE(user.write(fd, 3, "new"));
+    expect_content("oldnew");
+  });
+}
+
+TEST_F(LateClient, DoesNotPutAnAppendToADiscardedTargetOverAnotherClientsData) {
+  with(2, [&] {
+    PathClient user = gated_client();
+    const FdPtr fd = open_obsolete_target(user, O_WRONLY | O_APPEND);
+    gate(file.target).after = [&](std::string_view fop) {
+      if (fop != "write") return Errno::ok;
+      discard_target();
+      PathClient other = client();
+      EXPECT_TRUE(other.write(open(other, file.name), 3, "other"));
+      return Errno::ok;
+    };
+    EXPECT_TRUE(user.write(fd, 3, "new"));
+    EXPECT_EQ(client().content(file.name).value_or(""), "oldothernew");
+  });
+}
+
+TEST_F(LateClient, FailsAWriteThatNeverCatchesUpWithTheFile) {
   with(2, [&] {
     PathClient user = gated_client();
     file = make(user, "old");
     const FdPtr fd = open(user, file.name);
-    gate(file.source).before = migrate_at("lk", 0);
-    for (const std::uint32_t type : {Flock::write, Flock::unlock})
-      EXPECT_TRUE(user.send(Lk{.fd = fd, .cmd = LockCmd::setlkw, .flock = {.type = type}}));
-    const LkOwner rival = LkOwner::from_number(99);
-    const Lk lock{
-        .fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write, .lk_owner = rival}};
-    EXPECT_TRUE(send_to_brick(file.source, lock, {.lk_owner = rival}));
-    expect_content("old");
+    for (const std::size_t brick : {0U, 1U})
+      gate(brick).before = [&, brick](std::string_view fop) {
+        if (fop != "write") return Errno::ok;
+        PathClient mover = client();
+        const std::string away = name_on(1 - brick, "", "away");
+        EXPECT_TRUE(mover.rename(std::exchange(file.name, away), away));
+        EXPECT_TRUE(move(mover, graph_of_last_client(), away));
+        return Errno::ok;
+      };
+    EXPECT_FALSE(user.write(fd, 3, "new"));
+    EXPECT_EQ(client().content(file.name).value_or(""), "old");
   });
+}
+
+TEST_F(LateClient, LeavesNoLockOnTheRetiredSource) {
+  for (const bool reaches_target : {true, false})
+    with(2, [&] {
+      PathClient user = gated_client();
+      file = make(user, "old");
+      const FdPtr fd = open(user, file.name);
+      gate(file.source).before = migrate_at("lk", 0);
+      gate(file.target).before = [=](std::string_view) {
+        return reaches_target ? Errno::ok : Errno::notconn;
+      };
+      Lk lock{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}};
+      EXPECT_EQ(user.send(lock).has_value(), reaches_target);
+      lock.flock.lk_owner = LkOwner::from_number(99);
+      EXPECT_TRUE(send_to_brick(file.source, lock, {.lk_owner = lock.flock.lk_owner}));
+      expect_content("old");
+    });
 }
 
 }  // namespace
