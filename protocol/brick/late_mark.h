@@ -6,7 +6,7 @@
 
 namespace ashlar::late_mark {
 
-/// An XATTROP with this key and no counters marks the metadata of a replica.
+/// An XATTROP with this key and no counters marks the metadata of a replica or a fragment.
 inline constexpr KeyName key{"ashlar.late-mark"};
 
 /// The xdata for such an XATTROP.

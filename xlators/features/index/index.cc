@@ -362,9 +362,12 @@ template <class F>
 Result<DictReply> Index::pass_xattrop(Call& call, F& op, const InodePtr& inode) {
   const auto send = [&] { return track(call, op, inode); };
   if (!op.xdata.erase(late_mark::key) || !inode) return with_recovery_state(op, send);
-  if (op.dict.empty()) {
-    if (!dirty_.includes(afr_dirty.text)) return DictReply{};
+  if (op.dict.empty() && dirty_.includes(afr_dirty.text)) {
     op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+  } else if (op.dict.empty()) {
+    if (!options_.watched64.contains(disperse_keys::dirty.text)) return DictReply{};
+    op.flags = XattropFlags::add64;
+    op.dict.set_bytes(disperse_keys::dirty, std::string(15, '\0') + '\1');
   }
   const Xattrop mark{.loc = Loc::of(inode), .flags = op.flags, .dict = op.dict, .xdata = op.xdata};
   Result<DictReply> reply = with_recovery_state(op, send);

@@ -94,7 +94,7 @@ Result<Void> LocalNames::roll_back(const Undo& undo, const ClientPtr& owner) con
 }
 
 /// The object keeps the ctime of the change, because caches rely on a ctime that never goes back.
-/// Heal therefore gives it to the other replicas. Disperse compares the times in each lookup.
+/// Heal therefore gives it to the other bricks.
 void LocalNames::mark_ctime(Call call, const Gfid& object) const {
   Xattrop mark{.loc = Loc::of(owner_.inodes().intern(object)), .xdata = late_mark::request()};
   // features/index logs a failure and repeats the request.

@@ -380,14 +380,15 @@ TEST_P(AtomicNamesTest, AnAbortedCreationDoesNotFailAnotherUnderTheSameLock) {
 }
 
 /// Disperse needs no mark, because each lookup compares the times.
-TEST_P(AtomicNamesTest, ARollbackMarksTheReplicasWhoseCtimeItHasLeftAhead) {
+TEST_P(AtomicNamesTest, ARollbackMarksTheCopiesWhoseCtimeItHasLeftAhead) {
+  volume.options["disperse.background-heals"] = "0";
   run_with_files([&](App& a, App& b) {
     const std::vector files = {a.stat("d/new").gfid, a.stat("d/old").gfid};
     interrupt(a, replacement(a));
     EXPECT_EQ(b.names("d"), (Names{"new", "old"}));
-    const std::string index = volume.bricks[0].path + "/.glusterfs/indices/dirty/";
-    for (const Gfid& file : files)
-      EXPECT_EQ(std::filesystem::exists(index + file.text()), volume.bricks.size() == 3);
+    const std::string index = volume.bricks[0].path + "/.glusterfs/indices/" +
+                              (volume.bricks.size() == 3 ? "dirty/" : "xattrop/");
+    for (const Gfid& file : files) EXPECT_TRUE(std::filesystem::exists(index + file.text()));
   });
 }
 
