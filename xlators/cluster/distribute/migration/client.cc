@@ -252,26 +252,41 @@ Result<std::string> MigrationClient::read_back(Call& call, const InodePtr& inode
   return bytes ? bytes->to_string() : std::string();
 }
 
+/// Whether `child` has the file, and the file lacks the append. A complete target proves nothing,
+/// because it is discarded if the source has grown.
+/// accepts_hole  a migrator of GlusterFS or of an earlier release can leave a hole for the append
+/// Suspends; cost 1 to 3 round trips, and the wait for the end of a migration
+Result<bool> MigrationClient::lacks_append(Call& call, const Write& op, Child child,
+                                           const Extent& extent, bool accepts_hole) {
+  const InodePtr inode = op.fd->inode();
+  TRY(const auto seen, unless_gone(steps_.read_state(call, inode, child)));
+  if (!seen || seen->phase == Phase::linkto) return false;
+  if (seen->is_complete_target() && seen->peer) {
+    TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
+    if (!is_file) return false;
+  }
+  TRY(const std::string found, read_back(call, inode, child, extent));
+  const bool is_hole =
+      found.size() == extent.size && found.ends_with(std::string(op.data.size(), '\0'));
+  if (has_own_bytes(found, op, extent) || (is_hole && accepts_hole)) return false;
+  TRY(const bool is_gone_again, has_left(call, inode, child));
+  return !is_gone_again;
+}
+
 /// Prepares an append for repetition on `child`. The data must not appear twice, so it is written
 /// at the offset that it had on the source. Returns true if `child` already has it, because the
 /// file has come back. If the file has other data there, the append went to a target that was then
 /// discarded, and it remains an append.
-/// Suspends; cost 0 to 2 round trips
+/// Suspends; cost 0, or as lacks_append
 Result<bool> MigrationClient::place_append(Call& call, Write& op, Child child,
                                            std::vector<AppendRecord>& appends) {
   const auto here = std::ranges::find(appends, child, &AppendRecord::child);
   const bool is_back = here != appends.end();
   if (!is_back && (appends.empty() || !appends.back().was_file)) return false;
   const Extent extent = (is_back ? *here : appends.back()).extent;
-  TRY(const std::string found, read_back(call, op.fd->inode(), child, extent));
-  // A migrator of GlusterFS or of an earlier release can leave a hole for the append.
-  const bool is_hole =
-      !is_back && found.size() == extent.size && found.ends_with(std::string(op.data.size(), '\0'));
-  if (!is_hole && !has_own_bytes(found, op, extent)) {
-    TRY(const bool is_gone_again, has_left(call, op.fd->inode(), child));
-    if (!is_gone_again) appends.clear();
-  }
-  if (appends.empty() || is_back) return !appends.empty();
+  TRY(const bool is_lost, lacks_append(call, op, child, extent, !is_back));
+  if (is_lost) appends.clear();
+  if (is_lost || is_back) return !is_lost;
   op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
   op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
   op.offset = extent.offset + extent.size - op.data.size();

@@ -137,6 +137,8 @@ class MigrationClient : Component {
                       Child source, Child target);
   Result<std::string> read_back(Call& call, const InodePtr& inode, Child child,
                                 const Extent& extent);
+  Result<bool> lacks_append(Call& call, const Write& op, Child child, const Extent& extent,
+                            bool accepts_hole);
   Result<bool> place_append(Call& call, Write& op, Child child, std::vector<AppendRecord>& appends);
   template <class F>
   Result<bool> keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,

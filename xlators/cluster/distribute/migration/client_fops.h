@@ -129,7 +129,7 @@ Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
 
 /// Appends and xattrops must not take effect twice. Returns the reply if the file arrived on
 /// `child` with the effect of `op`. Otherwise prepares `op` to be sent there.
-/// Suspends; cost 0 to 3 round trips
+/// Suspends; cost 0, or as lacks_append and 1 round trip
 template <class F>
 Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
     Call& call, F& op, Child child, std::vector<AppendRecord>& appends,
