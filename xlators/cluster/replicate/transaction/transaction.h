@@ -13,6 +13,7 @@
 #include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/good_replicas.h"
+#include "xlators/cluster/replicate/transaction/deleted_file.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/transaction/removal.h"
 #include "xlators/cluster/replicate/transaction/removed_directory.h"
@@ -371,6 +372,8 @@ class Transaction {
     } else if constexpr (std::same_as<F, Write>) {
       if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
       return writes_.send(call_, op, targets, *refs_.front().held);
+    } else if constexpr (std::same_as<F, Truncate>) {
+      return truncate_even_if_deleted(group_, targets, call_, op);
     } else {
       if constexpr (std::same_as<F, Rmdir>)
         for (const auto& ref : refs_)
@@ -390,26 +393,12 @@ class Transaction {
     HeldLock& held = *refs_.front().held;
     if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
       return Void{};
-    if (!held.finds_doubt() || is_deleted_with_equal_counters(held.inode())) return Void{};
+    if (!held.finds_doubt() ||
+        is_deleted_with_equal_counters(group_, members() & good(), call_, held.inode(), op_.dict))
+      return Void{};
     held.close();
     return group_.raise(Errno::again,
                         "an earlier change was interrupted; the counter must be healed first");
-  }
-
-  /// Heal cannot clear the dirty count of a deleted file. cost  1 round trip
-  bool is_deleted_with_equal_counters(const InodePtr& file) {
-    Lookup look{.loc = Loc::of(file)};
-    look.xdata.set_int(keys::unlinked_lookup, 1);
-    for (const auto& [key, value] : op_.dict) look.xdata.set_int(key, 256);
-    const ChildSet asked = members() & good();
-    const Answers<Lookup> found = group_.wind_all(asked, call_, look);
-    if (asked.empty() || succeeded(found) != asked) return false;
-    const Lookup::Reply& first = **found[asked.front()];
-    for (const std::size_t child : asked)
-      for (const auto& [key, value] : op_.dict)
-        if ((*found[child])->xdata.get_bytes(key.text()) != first.xdata.get_bytes(key.text()))
-          return false;
-    return first.stat.nlink == 0;
   }
 
   /// Excludes the children with a stale replica of a directory that is removed, because they cannot

@@ -491,6 +491,28 @@ TEST_F(IncompleteReplicaTest, HealDoesNotRelyOnALockThatABrickLostWhileAnotherOn
     });
 }
 
+TEST_F(IncompleteReplicaTest, ATruncationThatAnUnlinkOvertakesReachesAllReplicasOfAnOpenFile) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    const FdPtr fd = open_file(client, "f");
+    settle();
+    for (const std::size_t brick : {0U, 2U})
+      SimGroup::gate(*graph, brick).before = [](std::string_view fop) {
+        if (fop == Truncate::name) settle();
+        return Errno::ok;
+      };
+    SimGroup::gate(*graph, 1).after = [&](std::string_view fop) {
+      return fop == Truncate::name ? outcome(client, Unlink{.loc = Loc::of(client.root(), "f")})
+                                   : Errno::ok;
+    };
+    EXPECT_EQ(outcome(client, Truncate{.loc = Loc::of(fd->inode()), .offset = 1}), Errno::ok);
+    for (std::size_t brick = 0; brick < group->size(); ++brick)
+      EXPECT_EQ(std::filesystem::file_size(group->path(brick) + "/.glusterfs/unlink/" +
+                                           fd->gfid().text()),
+                1U);
+  });
+}
+
 // --- Counters -----------------------------------------------------------------------------------
 
 TEST_F(IncompleteReplicaTest, ADirtyDeletedFileTakesACountOnlyIfItsReplicasAgree) {

@@ -1,0 +1,44 @@
+// Changes of a file that is deleted but open. Heal cannot reach such a file.
+#pragma once
+
+#include <fcntl.h>
+
+#include <utility>
+
+#include "xlators/cluster/replicate/group.h"
+
+namespace ashlar::replicate {
+
+/// Whether the file is deleted, and `children` agree on the xattrs that `counters` names.
+/// cost  1 round trip. Suspends.
+inline bool is_deleted_with_equal_counters(Group& group, ChildSet children, Call& call,
+                                           const InodePtr& file, const Dict& counters) {
+  Lookup look{.loc = Loc::of(file)};
+  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
+  for (const auto& [key, value] : counters) look.xdata.set_int(key, 256);
+  const Answers<Lookup> found = group.wind_all(children, call, look);
+  if (children.empty() || succeeded(found) != children) return false;
+  const Lookup::Reply& first = **found[children.front()];
+  for (const std::size_t child : children)
+    for (const auto& [key, value] : counters)
+      if ((*found[child])->xdata.get_bytes(key.text()) != first.xdata.get_bytes(key.text()))
+        return false;
+  return first.stat.nlink == 0;
+}
+
+/// This client's own unlink does not wait for the data lock, and can overtake the truncation on
+/// some children. A descriptor still reaches the file there.
+/// cost  1 round trip, and 1 for each such child. Suspends.
+inline Answers<Truncate> truncate_even_if_deleted(Group& group, ChildSet targets, Call& call,
+                                                  const Truncate& op) {
+  Answers<Truncate> answers = group.wind_all(targets, call, op);
+  if (succeeded(answers).empty()) return answers;
+  for (const std::size_t child : without_object(answers)) {
+    Ftruncate again{
+        .fd = Fd::anonymous(op.loc.inode, O_RDWR), .offset = op.offset, .xdata = op.xdata};
+    if (auto cut = group.wind(child, call, std::move(again))) answers[child] = std::move(cut);
+  }
+  return answers;
+}
+
+}  // namespace ashlar::replicate
