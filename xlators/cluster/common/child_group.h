@@ -50,7 +50,7 @@ class UndecidedNames {
 
   virtual ~UndecidedNames() = default;
   /// Adds the outcomes that the child does not know yet to a request.
-  virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names) = 0;
+  virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick) = 0;
   /// If the error is such a rejection, has the changes decided and returns true.
   virtual Result<bool> resolve(const Error& refusal, Rejection& previous) = 0;
 };
@@ -322,8 +322,11 @@ class ChildGroup {
     const std::uint32_t session = children_[child].session;
     for (UndecidedNames::Rejection previous;;) {
       F copy = op;
-      undecided_names->prepare(child, copy.xdata,
-                               EntryWriteOrPut<F> || AnyOf<F, Lookup, Readdir, Readdirp>);
+      constexpr bool concerns_names = EntryWriteOrPut<F> || AnyOf<F, Lookup, Readdir, Readdirp>;
+      // protocol/client answers some other requests itself, such as most flushes.
+      constexpr bool reaches_brick =
+          concerns_names || InodeWrite<F> || AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>;
+      undecided_names->prepare(child, copy.xdata, concerns_names, reaches_brick);
       if (children_[child].session != session) return raise(Errno::notconn);
       Result<typename F::Reply> reply = children_[child].xlator->fop(call, copy);
       if (reply) return reply;

@@ -47,13 +47,15 @@ Result<name_votes::Session> NameAgreement::session_with(std::size_t child) {
   return link.session;
 }
 
-void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names) {
+void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names,
+                            bool reaches_brick) {
   Link& link = links_.at(child);
   // Without a session, any request would find a file gone whose removal is still undecided.
   if (!group_[child].is_up || !session_with(child)) return;
   if (!concerns_names && link.unsent.empty()) return;
-  if (link.connection == group_[child].session && link.session.log != 0)
-    xdata.set_bytes(name_votes::decided_key, name_votes::encode(std::exchange(link.unsent, {})));
+  if (link.connection != group_[child].session || link.session.log == 0) return;
+  xdata.set_bytes(name_votes::decided_key, name_votes::encode(link.unsent));
+  if (reaches_brick) link.unsent.clear();
 }
 
 /// A brick that keeps no records counts as one that has lost them. cost  1 round trip. Suspends.

@@ -34,7 +34,7 @@ class NameAgreement final : public UndecidedNames {
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
   void catch_up();
 
-  void prepare(std::size_t child, Dict& xdata, bool concerns_names) override;
+  void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick) override;
   Result<bool> resolve(const Error& refusal, Rejection& previous) override;
 
  private:

@@ -93,6 +93,15 @@ TEST_P(AtomicNamesTest, ACompleteChangeLeavesNoRecordAndNoHeldFile) {
   });
 }
 
+TEST_P(AtomicNamesTest, AnOutcomeIsNotLostWithAFlushThatNeverLeavesTheClient) {
+  run_with_files([&](App& a, App&) {
+    const FdPtr fd = a.send(Create{.loc = a.name("f"), .flags = O_RDWR | O_CREAT, .mode = 0644}).fd;
+    a.send(Flush{.fd = fd});
+    this_fiber::sleep_for(2 * round_trip);
+    EXPECT_EQ(total("pending"), 0U);
+  });
+}
+
 TEST_P(AtomicNamesTest, AClientLeavesABrickThatHangsBeforeItsGreeting) {
   run_with_files([&](App& a, App&) {
     const std::string link = volume.bricks[last()].host + "@a";
