@@ -11,6 +11,12 @@
 namespace ashlar::locks {
 namespace {
 
+/// Distribute takes each of its locks on a file before a replica or disperse set locks a name for
+/// it. A removal holds the lock on its name, so waiting for one of them would reverse that order.
+bool precedes_name_locks(std::string_view domain) {
+  return domain.starts_with("dht.file.") || domain.starts_with("ashlar.file.");
+}
+
 /// A rename, a heal or a cleanup holds the lock on the name. The holder of the file lock takes that
 /// lock next, and then checks the name again. Only the unlink of an older client has to wait,
 /// because nothing else keeps it out of a rename that is under way.
@@ -76,7 +82,7 @@ Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFile
   const auto is_file_lock = [](std::string_view domain) { return domain == file_lock::domain; };
   const auto counts = [&](std::string_view domain) {
     return is_file_lock(domain) ? on_file_lock != OnFileLock::proceed
-                                : domain != unlink_keys::copy_domain;
+                                : !precedes_name_locks(domain);
   };
   for (;;) {
     if (on_file_lock == OnFileLock::fail && locks.has_other_range_holder({}, is_file_lock)) {

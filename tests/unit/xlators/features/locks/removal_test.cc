@@ -85,10 +85,10 @@ TEST_F(RemovalTest, AlsoOfDirectoriesAndOfTheTargetOfARename) {
   });
 }
 
-TEST_F(RemovalTest, DoesNotWaitForWhoFollowsAFileThatMoves) {
+TEST_F(RemovalTest, DoesNotWaitForLocksThatPrecedeTheLockOnItsName) {
   with_tree([&] {
-    ASSERT_EQ(inodelk(call_of(bob), Flock::write, {}, LockCmd::setlk, "ashlar.file.copy"),
-              Errno::ok);
+    for (const char* domain : {"ashlar.file.copy", "dht.file.rename"})
+      ASSERT_EQ(inodelk(call_of(bob), Flock::write, {}, LockCmd::setlk, domain), Errno::ok);
     EXPECT_EQ(start_unlink(alice)->outcome, Errno::ok);
   });
 }
