@@ -310,6 +310,13 @@ Result<Void> WriteQueue::write_out(Chunk& chunk) {
     if (chunk.follows) op.xdata.set_int(stream_keys::follows, 1);
     TRY(const Write::Reply reply, outlet_.write_through(chunk.call, op));
     if (reply.written == 0) return fail(Errno::io, {}, "a brick wrote 0 bytes without an error");
+    if (chunk.written == 0) {
+      chunk.size_before = reply.prestat.size;
+    } else if (is_append(op) &&
+               reply.poststat.size != chunk.size_before + chunk.written + reply.written) {
+      // An append succeeds only if its bytes are contiguous. A full disk causes the short write.
+      return fail(Errno::nospc, {}, "another client appended after a short append");
+    }
     chunk.written += reply.written;
     if (chunk.is_stream) is_order_kept_ = reply.xdata.contains(stream_keys::stream);
     if (reply.poststat.is_valid()) learn_size(chunk, reply.poststat.size);

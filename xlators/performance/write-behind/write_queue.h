@@ -146,6 +146,7 @@ class WriteQueue final : public Slot {
     MergedData data = {};                    ///< Empty once the chunk is sent.
     std::vector<Writer> other_writers = {};  ///< Of merged appends, one for each further fd.
     std::uint64_t written = 0;
+    std::uint64_t size_before = 0;  ///< The file's size before the first written byte.
     std::optional<Error> failure = {};
     bool is_given_up = false;
     bool is_stream = false;  ///< It is sent with stream_keys::stream, and a write may follow it.

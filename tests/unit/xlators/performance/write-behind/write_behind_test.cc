@@ -268,6 +268,27 @@ TEST_F(WriteBehindTest, RetriesAnAppendOnlyIfItWasNotApplied) {
   });
 }
 
+TEST_F(WriteBehindTest, AShortAppendFailsIfAnotherClientAppendsBeforeItsRemainder) {
+  with_file([&] {
+    fd = FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND));
+    for (const std::string foreign : {"", "other"}) {
+      content = "old";
+      child->on<Write>([&](Call&, Write& op) -> Result<Write::Reply> {
+        if (op.data.size() == 2) content += foreign;
+        Write::Reply reply{.written = 2};
+        reply.prestat.size = content.size();
+        content += op.data.to_string().substr(0, 2);
+        reply.poststat.size = content.size();
+        return reply;
+      });
+      ASSERT_TRUE(write(0, "line"));
+      this_fiber::sleep_for(5s);
+      EXPECT_EQ(fsync(), foreign.empty() ? Errno::ok : Errno::nospc);
+      EXPECT_EQ(content, "oldli" + foreign + "ne");
+    }
+  });
+}
+
 TEST_F(WriteBehindTest, AppendsStayInOrder) {
   with_file([&] {
     fd = FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND));
