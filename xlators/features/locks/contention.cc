@@ -17,7 +17,7 @@ Event contention(const Gfid& gfid, const RangeDomain& domain, const RangeDomain:
                                      .pid = pid,
                                      .lk_owner = held.holder.owner},
                            .pid = pid,
-                           .domain = domain.name};
+                           .domain = domain.name_for(held)};
 }
 
 Event contention(const Gfid& gfid, const NameDomain& domain, const NameDomain::Lock& held) {
@@ -26,7 +26,7 @@ Event contention(const Gfid& gfid, const NameDomain& domain, const NameDomain::L
                            .type = static_cast<std::uint32_t>(held.extent.type),
                            .pid = static_cast<std::uint32_t>(held.holder.pid),
                            .name = held.extent.name,
-                           .domain = domain.name};
+                           .domain = domain.name_for(held)};
 }
 
 std::string_view kind_of(const RangeDomain&) { return "inode"; }

@@ -80,6 +80,7 @@ Result<XdataReply> Locks::ask(const Call& call, Inode& inode, std::string_view d
   const Nanos now = lane().now();
   LockIn<Extent> wanted{
       .holder = Holder::of(call), .extent = extent, .asked_at = now, .granted_at = now};
+  if (domain_name != domain.name) wanted.alias = domain_name;
   Errno outcome = try_acquire(locks, domain, wanted);
   if (outcome == Errno::again && what == LockAction::lock) {
     trace("BLOCKED", call, inode, what, extent, domain_name);

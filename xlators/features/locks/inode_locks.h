@@ -63,7 +63,7 @@ struct InodeLocks final : Slot {
   template <class Extent>
   LockDomain<Extent>* find_domain(std::string_view name) {
     for (auto& domain : domains<Extent>())
-      if (domain.name == name) return &domain;
+      if (is_same_domain(domain.name, name)) return &domain;
     return nullptr;
   }
   template <class Extent>

@@ -32,6 +32,19 @@ struct NameExtent {
   friend bool operator==(const NameExtent&, const NameExtent&) = default;
 };
 
+/// Whether two names denote one domain. A set locks under its translator's name, and remove-brick
+/// renumbers the remaining sets while clients still use the old graph. So the number is ignored.
+inline bool is_same_domain(std::string_view a, std::string_view b) {
+  const auto without_number = [](std::string_view name) {
+    const std::string_view xlator = name.substr(0, name.find(':'));
+    const std::string_view stem = xlator.substr(0, xlator.find_last_not_of("0123456789") + 1);
+    const bool is_set =
+        stem.ends_with("-replicate-") || stem.ends_with("-disperse-") || stem.ends_with("-stripe-");
+    return std::pair(is_set ? stem : xlator, name.substr(xlator.size()));
+  };
+  return a == b || without_number(a) == without_number(b);
+}
+
 /// The locks of one domain of an inode: those granted, and those waiting, in order of arrival. A
 /// request is granted if no granted lock and no earlier waiting request conflicts with it. Waiting
 /// requests are ignored if its holder already has or awaits a lock here, because a nested lock must
@@ -49,6 +62,7 @@ class LockDomain {
     /// It arrived during a removal of its inode. It waits for the removal and blocks no other
     /// request.
     bool is_deferred = false;
+    std::string alias = {};  ///< The holder's name for the domain, if that differs from `name`.
   };
   using List = std::list<Lock>;
 
@@ -60,6 +74,9 @@ class LockDomain {
   /// Remove from `granted` only through release and drop_granted, which update the counts.
   List granted, waiting;
 
+  const std::string& name_for(const Lock& lock) const {
+    return lock.alias.empty() ? name : lock.alias;
+  }
   bool empty() const { return granted.empty() && waiting.empty(); }
   std::size_t count() const { return granted.size() + waiting.size(); }
 

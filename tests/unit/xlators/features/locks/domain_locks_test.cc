@@ -29,6 +29,27 @@ TEST_F(InodelkTest, RefusesWhatOverlapsALockOfAnotherHolder) {
   });
 }
 
+TEST_F(InodelkTest, ADomainDoesNotDependOnTheNumberOfItsSet) {
+  with_locks([&] {
+    const auto request = [&](const ClientPtr& client, std::uint32_t type, const std::string& name) {
+      return inodelk(call_of(client), type, {}, LockCmd::setlk, name);
+    };
+    for (const std::string set : {"v-replicate-", "v-disperse-", "v-stripe-"})
+      for (const char* purpose : {"", ":self-heal"}) {
+        const std::string old_name = set + "10" + purpose, new_name = set + "9" + purpose;
+        events.clear();
+        ASSERT_EQ(request(alice, Flock::read, old_name), Errno::ok);
+        ASSERT_EQ(request(bob, Flock::read, new_name), Errno::ok);
+        EXPECT_EQ(request(carol, Flock::write, set + "8" + purpose), Errno::again);
+        ASSERT_EQ(events.size(), 2U);
+        EXPECT_EQ(std::get<InodelkContention>(events[0]).domain, old_name);
+        EXPECT_EQ(std::get<InodelkContention>(events[1]).domain, new_name);
+      }
+    ASSERT_EQ(request(alice, Flock::write, "other-1"), Errno::ok);
+    EXPECT_EQ(request(bob, Flock::write, "other-2"), Errno::ok);
+  });
+}
+
 TEST_F(InodelkTest, SharesReadLocks) {
   with_locks([&] {
     EXPECT_EQ(read_lock(call_of(alice)), Errno::ok);
