@@ -246,7 +246,7 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
     reply.poststat.size = now.stat.size + reply.written;
     return reply;
   };
-  Result<Write::Reply> reply = with_file_lock(caller, op.fd, "append", [&](Call& locked) {
+  Result<Write::Reply> reply = with_file_lock(caller, op.fd, append_purpose, [&](Call& locked) {
     return with_guard(locked, op.fd, write_at_end);
   });
   return append_keys::with_verdict(op, std::move(reply), has_begun);
@@ -324,12 +324,27 @@ Result<PrePostReply> Stripe::truncate_file(Call& call, F& op, const InodePtr& in
   return reply;
 }
 
+/// An append that has read the size must write before the truncation, or it would leave a hole.
+/// Suspends; cost 2 round trips more than truncate_file()
+template <class F>
+Result<PrePostReply> Stripe::truncate_locked(Call& call, F& op, const FdPtr& fd) {
+  const auto truncate = [&](Call& own) { return truncate_file(own, op, fd->inode()); };
+  const auto lock_and_truncate = [&](Call& own) {
+    return with_file_lock(own, fd, append_purpose,
+                          [&](Call& locked) { return with_guard(locked, fd, truncate); });
+  };
+  return cluster::with_probed_locks(
+      lane(), call, [&] { return check_locks(call, fd); }, lock_and_truncate);
+}
+
 Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {
-  return truncate_file(call, op, op.loc.inode);
+  TRY(const FileState* const state, state_of(call, op.loc.inode));
+  if (!state) return group_.wind(0, call, op);
+  return truncate_locked(call, op, Fd::anonymous(op.loc.inode, O_RDWR));
 }
 Result<Ftruncate::Reply> Stripe::fop(Call& call, Ftruncate& op) {
-  return unless_lock_lost(call, op.fd,
-                          [&](Call& own) { return truncate_file(own, op, op.fd->inode()); });
+  if (!op.fd) return raise(Errno::badf);
+  return truncate_locked(call, op, op.fd);
 }
 
 /// Sends one request to each child of a coalesced file, and otherwise one for each chunk. A

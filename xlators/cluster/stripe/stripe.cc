@@ -143,7 +143,8 @@ Result<Stripe::FileState*> Stripe::update_state(const Call& caller, const Iatt& 
   std::optional<Layout> layout = xattrs_.read(xattrs);
   if (!layout) {
     Call call = as_root(caller);
-    TRY(const DictReply all, group_.wind(0, call, Getxattr{.loc = Loc::of(inode)}));
+    // Only a request with an fd finds a file that is deleted but open.
+    TRY(const DictReply all, group_.wind(0, call, Fgetxattr{.fd = Fd::anonymous(inode, O_RDONLY)}));
     xattrs_.learn_names(all.dict);
     layout = xattrs_.read(all.dict);
   }
@@ -252,6 +253,7 @@ Result<Fgetxattr::Reply> Stripe::fop(Call& call, Fgetxattr& op) { return get_xat
 
 /// cost  1 round trip
 Result<Lk::Reply> Stripe::fop(Call& call, Lk& op) {
+  if (op.flock.type == Flock::unlock && !group_[0].is_up) group_.release_on_down_children(call, op);
   TRY(Lk::Reply reply, group_.wind(0, call, op));
   if (cluster::OpenFd* open = group_.open_fd(*op.fd)) track_locks(open->has_locks, op, reply);
   FileState* const state = op.fd->inode()->slots().get<FileState>(index());
@@ -362,6 +364,8 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
         return cluster::report_lost_writes(group_, call, op, has_error);
       }
     }
+    if constexpr (std::same_as<F, Flush>)
+      if (op.fd && !group_[0].is_up) group_.release_on_down_children(call, op);
     FileState* state = nullptr;
     bool is_on_all = true;
     if (const InodePtr inode{target_inode(op)}) {

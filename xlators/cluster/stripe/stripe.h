@@ -110,6 +110,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   };
   /// The purpose of the lock that covers changes under POSIX locks.
   static constexpr const char* guard_purpose = "guard";
+  /// The lock that appends and truncations take, before the guard.
+  static constexpr const char* append_purpose = "append";
   struct SizeRule {
     std::string pattern;
     std::uint64_t bytes = 0;
@@ -203,6 +205,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<Write::Reply> append(const Call& call, const Write& op, FileState& state);
   template <class F>
   Result<Answers<F>> truncate_pieces(Call& call, const F& op, const FdPtr& fd, FileState& state);
+  template <class F>
+  Result<PrePostReply> truncate_locked(Call& call, F& op, const FdPtr& fd);
   template <class F>
   Result<PrePostReply> truncate_file(Call& call, F& op, const InodePtr& inode);
   template <class F>

@@ -195,6 +195,40 @@ TEST_P(StripeTest, ItIsOneFileWhateverIsDone) {
         seed);
 }
 
+TEST_F(StripeTest, ADeletedOpenFileOutlivesTheNumberOfItsStripe) {
+  with_volume([&] {
+    SimClient before = client(true, "v-stripe-1"), after = client(true, "v-stripe-0");
+    const std::string text = pattern(3 * chunk);
+    const FdPtr fd = create(before, "f");
+    ASSERT_TRUE(before.write(fd, 0, text));
+    const Loc file = Loc::of(after.inode(before.lookup("f")->stat));
+    ASSERT_TRUE(before.send(Unlink{.loc = Loc::of(before.root(), "f")}));
+    Lookup look{.loc = file};
+    look.xdata.set_int(keys::unlinked_lookup, 1);
+    ASSERT_TRUE(after.send(look));
+    const Result<Open::Reply> opened = after.send(Open{.loc = file, .flags = O_RDWR});
+    ASSERT_TRUE(opened);
+    EXPECT_EQ(read(after, opened->fd), text);
+  });
+}
+
+TEST_F(StripeTest, ALockThatIsReleasedDuringAnOutageIsNotReclaimed) {
+  for (const bool closes : {false, true})
+    with_volume([&] {
+      SimClient user = client();
+      const FdPtr fd = create(user, "f");
+      ASSERT_TRUE(user.lock(fd, Flock::write));
+      bricks[0]->stop();
+      await([&] { return !is_up; });
+      EXPECT_FALSE(closes ? user.send(Flush{.fd = fd}).has_value()
+                          : user.lock(fd, Flock::unlock).has_value());
+      bricks[0]->start();
+      await([&] { return is_up; });
+      SimClient other = client();
+      EXPECT_TRUE(other.lock(open(other, "f"), Flock::write, LockCmd::setlk));
+    });
+}
+
 TEST_P(StripeTest, FilesOutliveTheNumberOfTheirStripe) {
   with_volume([&] {
     SimClient before = client(GetParam(), "v-stripe-1"), after = client(!GetParam(), "v-stripe-0");
@@ -423,7 +457,8 @@ TEST_F(StripeTest, WhatIsLeftOfARemovedFileIsNoHarm) {
 
 TEST_F(StripeTest, NoLineIsLostThatClientsAppend) {
   with_volume([&] {
-    std::vector<SimClient> clients = {client(), client()};
+    // The names differ while clients switch their graphs after a remove-brick.
+    std::vector<SimClient> clients = {client(true, "v-stripe-1"), client(true, "v-stripe-0")};
     create(clients[0], "log");
     Nursery writers;
     for (std::size_t who = 0; who < clients.size(); ++who)
@@ -474,6 +509,23 @@ class StripeLostLocks : public StripeTest {
   }
   const std::vector<std::vector<std::string>> losses = {{"one"}, {"one", "two", "three"}};
 };
+
+TEST_F(StripeLostLocks, ATruncationWaitsForADelayedAppend) {
+  for (const bool uses_fd : {false, true})
+    with_volume([&] {
+      SimClient other = client(), user = gated_client();
+      const FdPtr fd = create(other, "log");
+      ASSERT_TRUE(other.write(fd, 0, pattern(chunk)));
+      Interruption delay(*lane, {}, [&] {
+        EXPECT_TRUE(uses_fd ? other.send(Ftruncate{.fd = fd})
+                            : other.send(Truncate{.loc = Loc::of(fd->inode())}));
+      });
+      gate(1).before = delay.at(Write::name);
+      EXPECT_TRUE(user.write(open(user, "log", O_WRONLY | O_APPEND), 0, "first"));
+      EXPECT_TRUE(delay.finish());
+      EXPECT_EQ(read(other, fd).size(), 0U);
+    });
+}
 
 TEST_F(StripeLostLocks, ADelayedAppendOverwritesNoLaterOne) {
   for (const std::vector<std::string>& hosts : losses)
