@@ -264,7 +264,13 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   // The process may hold a POSIX lock through another fd.
   if (!file.has_locks && end > file.block_size()) TRY_VOID(sizes_.await_last_holder(call, file));
   std::shared_lock shared(state.data);
-  if (end <= state.stat.size && !is_guarded) return write_at(call, file, op, op.offset, nullptr);
+  if (end <= state.stat.size && !is_guarded) {
+    const std::uint64_t truncations = state.truncations;
+    Result<Write::Reply> reply = write_at(call, file, op, op.offset, nullptr);
+    // After another client's truncation, the data may have been beyond the end of the file. Only
+    // the size lock protects such data from clear_tail(), so the write is repeated under it.
+    if (!reply || state.truncations == truncations) return reply;
+  }
   return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
     return write_at(held.guard_if_locked(call, file), file, op, op.offset, &held);
   });

@@ -22,6 +22,23 @@ TEST_F(ShardTest, ATruncationEndsAtItsSizeThoughTheOneBeforeWasAnother) {
     });
 }
 
+TEST_F(ShardTest, AWriteAfterAnUnnoticedTruncationSurvivesTheClearingOfTheTail) {
+  for (const std::uint64_t offset : {std::uint64_t{0}, block})
+    with_volume([&] {
+      SimClient user = client(), other = client();
+      const FdPtr fd = create(user, "f"), others = open(other, "f");
+      write(user, fd, 0, pattern(offset + 1000));
+      ASSERT_TRUE(other.send(Ftruncate{.fd = others, .offset = offset + 1}));
+      static_cast<Faults&>(*graphs[0]->find("faults")).after =
+          [&, has_raced = false](std::string_view fop) mutable {
+            if (fop == Write::name && !std::exchange(has_raced, true))
+              write(other, others, offset + 500, "B");
+          };
+      write(user, fd, offset, "AAAA");
+      EXPECT_EQ(read(other, others, offset, 4), "AAAA");
+    });
+}
+
 /// The other client renames a file with shards to the name after the first has looked at it.
 TEST_F(ShardTest, AFileThatGetsItsNameJustBeforeTheRemovalLeavesNoShards) {
   for (const std::string_view fop : {"rename", "unlink"})
