@@ -304,3 +304,18 @@ def test_attributes_do_not_depend_on_the_bricks_that_answer(box):
         wait_for("the brick's return", lambda: volume.is_brick_up(index))
         mount = mount_of(volume, "attribute-timeout=0,entry-timeout=0")
         assert attributes() == expected, f"after the return of brick {index}"
+
+
+def test_a_sparse_file_can_shrink_when_only_the_reserve_is_left(box):
+    volume = Volume.create(box.node(), form=("disperse", "3"), bricks=3)
+    path = mount_of(volume) / "sparse"
+    with open(path, "wb") as file:
+        os.pwrite(file.fileno(), b"x" * 9000, 64 << 20)
+    volume.set("storage.reserve", "1000TB")
+    volume.stop()
+    volume.start()
+    mount = mount_of(volume)
+    expect_errno(errno.ENOSPC, os.mkdir, mount / "probe")
+    for size in ((64 << 20) + 100, 0):
+        os.truncate(mount / "sparse", size)
+        assert (mount / "sparse").stat().st_size == size

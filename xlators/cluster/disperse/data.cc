@@ -139,11 +139,13 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
       change.data = Payload(zeros);
     }
     TRY_VOID(io_.write(call, *held, fd, change));
+    held->set_stale_tail();
     std::erase_if(held->stripes, [&](const auto& stripe) { return stripe.offset >= size; });
   } else if (size > before) {
     TRY_VOID(io_.truncate_stale_tail(call, *held, fd));
   }
   TRY(PrePostReply reply, io_.cut(call, *held, fd, size));
+  if (size < before) held->clear_stale_tail();
   if (size > before) TRY_VOID(io_.write(call, *held, fd, change));
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, size);

@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
@@ -256,7 +257,11 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
   const ChildSet counting = done & held.members();
   group_.log_disk_errors("a write", held.inode()->gfid(), answers);
   if (!group_.is_quorum(counting)) {
-    const Error error = group_.relevant_error(answers);
+    Error error = group_.relevant_error(answers);
+    for (const auto& answer : answers)
+      if (answer && (*answer ? !held.has_atomic_writes()
+                             : !answer->error().xdata.contains(append_keys::not_applied)))
+        error.xdata.erase(append_keys::not_applied);
     Result<Void> rolled_back;
     if (held.has_atomic_writes())
       rolled_back = held.roll_back_write(counting, step);

@@ -219,9 +219,11 @@ Errno Brick::remove_last_name(const LastName& file, const Log& log,
 void Brick::release_unlinked(const Gfid& gfid) const {
   if (salvage_->collect(gfid))
     ::unlinkat(unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
-  struct stat st;
-  if (checksums_->epochs().is_enabled() && handle(gfid).stat(st) == Errno::noent)
-    checksums_->remove(gfid);
+  const bool has_checksums = checksums_->epochs().is_enabled();
+  if (!has_checksums && !changes_->has(gfid)) return;
+  if (struct stat st{}; handle(gfid).stat(st) != Errno::noent) return;
+  if (has_checksums) checksums_->remove(gfid);
+  changes_->remove(gfid);
 }
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick

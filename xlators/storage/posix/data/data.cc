@@ -278,7 +278,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     if (is_atomic) lock = std::unique_lock(target.object().update);
     TRY_VOID(target.resolve_open());
     TRY_VOID(check_not_stray(*brick_, call, op, target));
-    if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset))
+    if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset) &&
+        !(counted && counted->shrinks(target.node())))
       return fail(Errno::nospc, name());
     reply.prestat = target.iatt();
     if (op.offset > reply.prestat.size && op.xdata.contains(stream_keys::follows))

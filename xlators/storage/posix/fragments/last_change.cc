@@ -129,12 +129,14 @@ Errno write_each_range(std::span<const write_ranges::Range> ranges, const Payloa
   return Errno::ok;
 }
 
-/// Opens the object's file for reading and writing.
+/// Opens the object's file for reading and writing, even if it has no name any more.
 Descriptor open_file(const Brick& brick, const Gfid& gfid) {
-  return Descriptor(::open(brick.handle_path(gfid).c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
+  return brick.open_file(gfid, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
 }
 
 }  // namespace
+
+bool VersionedWrite::shrinks(const Node& file) const { return size < read_size(file).value_or(0); }
 
 std::optional<VersionedWrite> VersionedWrite::of(const Dict& xdata) {
   if (xdata.empty()) return std::nullopt;

@@ -20,6 +20,9 @@ struct VersionedWrite {
   UnsyncedWrite unsynced;
   /// Returns nothing for an ordinary write. Call it on a lane only.
   static std::optional<VersionedWrite> of(const Dict& xdata);
+  /// Whether the write is known to lower the file's size, as the first step of a truncation.
+  /// cost  1 syscall
+  bool shrinks(const Node& file) const;
 };
 
 /// Writes `data` at `offset`, and returns as DataFile::write.

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <map>
 
+#include "protocol/append_keys.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
@@ -1312,6 +1313,49 @@ TEST_F(DurabilityTest, HealCutsNoFragmentAfterItHasLostItsLocks) {
     graph->stop();
     daemon->stop();
     expect_on_all_bricks(group, scene.content);
+  }));
+}
+
+TEST_F(DurabilityTest, AFailedWriteToADeletedOpenFileIsRolledBack) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    ASSERT_TRUE(scene.client.send(Unlink{.loc = Loc::of(scene.client.root(), "f")}));
+    this_fiber::sleep_for(5s);
+    scene.fail("write", 0, Errno::nospc);
+    scene.content = scene.write(9000, 100);
+    scene.fail("write", 1, Errno::nospc);
+    EXPECT_EQ(scene.client.write(scene.fd, 9100, "x").error(), Errno::nospc);
+    EXPECT_TRUE(scene.client.read(scene.fd, 0, 1 << 20) == scene.content);
+  }));
+}
+
+TEST_F(DurabilityTest, AnAppendIsInDoubtIfOneBrickRefusesItAndTheOtherRepliesAreLost) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    scene.fail("write", 0, Errno::nospc);
+    SimGroup::gate(*scene.graph, 0).on_reply = [](Dict& xdata) {
+      xdata.set_int(append_keys::not_applied, 1);
+    };
+    for (const std::size_t brick : {1U, 2U})
+      SimGroup::gate(*scene.graph, brick).after = [](std::string_view fop) {
+        return fop == "write" ? Errno::notconn : Errno::ok;
+      };
+    const Result<Write::Reply> reply = scene.client.send(
+        Write{.fd = scene.fd, .flag = O_APPEND, .data = Payload(IoBuf::copy_of("x"))});
+    ASSERT_FALSE(reply);
+    EXPECT_FALSE(reply.error().xdata.contains(append_keys::not_applied));
+  }));
+}
+
+TEST_F(DurabilityTest, TheTailOfAFailedTruncationDoesNotReturnWhenTheFileGrows) {
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    for (const std::size_t brick : {0U, 1U, 2U}) scene.fail("ftruncate", brick, Errno::nospc);
+    EXPECT_FALSE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = 1024}));
+    for (const std::size_t brick : {0U, 1U, 2U}) scene.fail("ftruncate", brick, Errno::ok);
+    scene.content.resize(1024);
+    scene.content = scene.write(8999, 1);
+    EXPECT_TRUE(scene.client.read(scene.fd, 0, 1 << 20) == scene.content);
   }));
 }
 
