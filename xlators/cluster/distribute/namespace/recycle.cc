@@ -44,7 +44,8 @@ Result<Rename::Reply> BinRename::fop(Call& call, Rename& op) {
 Result<Rename::Reply> BinRename::rename_unlocked(Call& call, Rename op) {
   const Result<LayoutPtr> source = directories_.complete_layout(call, op.from.parent);
   const Result<LayoutPtr> bin = directories_.complete_layout(call, op.to.parent);
-  if (!source || !bin) return raise(Errno::busy);
+  // Under earlier ranges, another subvolume may have got a file of this name.
+  if (!source || !bin || (*source)->commit() == Range::changed) return raise(Errno::busy);
   const std::optional<Child> hashed = (*source)->child_at(rules_.hash(op.from.name));
   if (!hashed || !is_up_[*hashed] || hints_.find(op.from) == NameHints::Kind::linked ||
       !choose_salt(op.to.name, **bin, *hashed))

@@ -157,7 +157,7 @@ Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, const Unlink& op,
       TRY_VOID(remove_other_holders(lock.call, loc, place));
       TRY_VOID(remove_hidden_files(lock.call, op, place));
       TRY_VOID(check_locks(lock.call));
-      return unlink_file(call, op, place, remove);
+      return unlink_file(lock.call, op, place, remove);
     }
   }
   return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",

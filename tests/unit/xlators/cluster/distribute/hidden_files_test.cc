@@ -5,6 +5,7 @@
 #include <string>
 
 #include "protocol/georep.h"
+#include "protocol/recycle/deletion.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -112,6 +113,10 @@ TEST_F(HiddenFiles, AnUnlinkUnderChangedRangesAlsoRemovesTheHiddenFile) {
     }
     PathClient other = client();
     ASSERT_TRUE(other.stat(name));
+    Rename into_bin{.from = Loc::of(other.root(), name), .to = Loc::of(other.root(), "0000.kept")};
+    into_bin.xdata.set_int(recycle::keep_key, recycle::unexamined);
+    const Result<Rename::Reply> unlocked = other.send(into_bin);
+    EXPECT_TRUE(!unlocked && unlocked.error() == Errno::busy);
     EXPECT_TRUE(other.unlink(name));
     EXPECT_FALSE(is_on_any_brick(name));
   });

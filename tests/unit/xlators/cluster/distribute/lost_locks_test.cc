@@ -66,6 +66,22 @@ class LostLocks : public GatedVolumeTest {
   bool has_lost = false;
 };
 
+TEST_F(LostLocks, AnUnlinkDoesNotRemoveTheLinktoFileOfALaterFile) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    const std::string name = name_on(0, "", "name"), far = name_on(1, "", "far");
+    const auto put = [&](const char* text) {
+      EXPECT_TRUE(other.make_file(far, text));
+      EXPECT_TRUE(other.rename(far, name));
+    };
+    put("old");
+    gate(1).after = lose_at("unlink", 2, [&] { put("new"); });
+    EXPECT_TRUE(user.unlink(name));
+    EXPECT_TRUE(is_linkto_on(0, name));
+    EXPECT_EQ(client().content(name).value_or(""), "new");
+  });
+}
+
 TEST_F(LostLocks, AHealerGivesARenamedDirectoryNoSecondName) {
   for (const std::size_t lost : {1U, 2U})
     with(2, [&] {
