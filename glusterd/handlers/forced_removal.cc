@@ -29,4 +29,36 @@ Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBric
   return warning + (warning.empty() || sessions.empty() ? "" : "; ") + sessions;
 }
 
+Outcome<Void> commit_without_late_changes(Services& services, const Volume& volume,
+                                          const std::vector<Brick>& gone,
+                                          const RemoveBricks& command) {
+  const auto is_leaving = [&](const Brick& brick) {
+    return std::ranges::count(gone, brick.id, &Brick::id) > 0;
+  };
+  const auto is_online = [&](const Brick& brick) {
+    return services.bricks.is_online(volume.name, brick);
+  };
+  const auto stays_down = [&](const Brick& brick) {
+    return !is_leaving(brick) && !is_online(brick);
+  };
+  std::vector<Brick> stopped;
+  for (const auto& set : brick_sets(volume))
+    for (const Brick& brick : set)
+      if (is_leaving(brick) && std::ranges::any_of(set, stays_down) && is_online(brick))
+        stopped.push_back(brick);
+  Outcome<Void> outcome = [&]() -> Outcome<Void> {
+    if (!stopped.empty()) {
+      services.bricks.stop(volume, stopped);
+      TRY_VOID(check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+    }
+    TRY_VOID(services.cluster.commit(command));
+    return Void{};
+  }();
+  if (outcome || stopped.empty()) return outcome;
+  if (const auto started = services.bricks.start(volume, stopped, false); !started)
+    outcome.error().text +=
+        ". The bricks were stopped, and do not start again: " + started.error().text;
+  return outcome;
+}
+
 }  // namespace ashlar::glusterd

@@ -15,6 +15,7 @@
 #include "glusterd/handlers/peer.h"
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/heal/giving_up.h"
+#include "glusterd/heal/partners.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/safety.h"
 #include "glusterd/state/json_text.h"
@@ -168,6 +169,9 @@ Json warning_of_copies(const Services& services, Json done, const Brick& old) {
 /// its files is only restarted.
 Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volume,
                                           const Brick& old) {
+  if (old.is_decommissioned)
+    return refuse(
+        fmt::format("brick {} is being removed; commit or stop that first", brick_name(old)));
   if (!geometry_of(volume, old).is_redundant()) {
     const CopyState state = state_of_brick(services.bricks, old);
     if (state == CopyState::present || (state == CopyState::unknown && is_claimed(services, old)))
@@ -185,7 +189,8 @@ Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, L
   const Volume& after = next.find(command.volume)->volume;
   // A brick without redundancy is restored from a backup, which shares directories with the others.
   if (geometry_of(after, *find_brick(after, brick_name(command.target))).is_redundant())
-    TRY_VOID(check_existing_files(services.bricks, after, {command.target}));
+    TRY_VOID(check_existing_files(services.bricks, after, {command.target},
+                                  brick_name(command.target) == command.source));
   if (loss.is_evident) {
     TRY(const std::string sessions, record_loss_of_files(services, command.volume));
     if (!sessions.empty()) loss.text += "; " + sessions;
@@ -306,6 +311,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
   const Volume before = services.cluster.state().find(command.volume)->volume;
+  command.partners = partners_of(services.cluster.state(), before, {command.source});
   TRY_VOID(check_has_source(services, before, brick_name(old)));
   TRY_VOID(check_can_be_stopped(services, before, old));
   TRY(const LossWarning loss, check_may_be_emptied(services, before, old));

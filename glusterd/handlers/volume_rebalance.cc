@@ -7,6 +7,7 @@
 #include "glusterd/handlers/forced_removal.h"
 #include "glusterd/handlers/handlers.h"
 #include "glusterd/heal/giving_up.h"
+#include "glusterd/heal/partners.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/classes/policy.h"
@@ -120,9 +121,9 @@ Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
   const Volume before = services.cluster.state().find(command.volume)->volume;
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("remove-brick", {"--volname=" + command.volume});
-  TRY_VOID(services.cluster.commit(command));
   std::vector<Brick> gone;
   for (const std::string& name : command.bricks) gone.push_back(*find_brick(before, name));
+  TRY_VOID(commit_without_late_changes(services, before, gone, command));
   services.bricks.stop(before, gone);
   services.hooks.after("remove-brick", {"--volname=" + command.volume});
   return Void{};
@@ -270,8 +271,11 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
   return Json::object();
 }
 
-Outcome<Json> force_removal(Services& services, const RemoveBricks& command) {
+Outcome<Json> force_removal(Services& services, RemoveBricks command) {
   TRY_VOID(check_removal(services, command));
+  const ClusterState& state = services.cluster.state();
+  TRY(const VolumeRecord* record, state.get(command.volume));
+  command.partners = partners_of(state, record->volume, command.bricks);
   TRY(const std::string loss, prepare_forced_removal(services, command));
   services.rebalances.stop(command.volume);
   TRY_VOID(take_out(services, command));

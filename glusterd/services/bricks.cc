@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/report.h"
+#include "glusterd/heal/fragment_position.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"
@@ -193,6 +194,7 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
   if (!may_start)
     return refuse(fmt::format("brick directory {} is missing{}; check that its disk is mounted",
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
+  TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
   auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
   // Until all nodes are upgraded, this one may return to a release that would discard the slots.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "glusterd/services/bricks.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/state/state_text.h"
 #include "protocol/json/bytes.h"
 

@@ -247,6 +247,17 @@ bool is_renamed(const RenameHost& command, const Brick& brick) {
          (command.path.empty() || brick.path == command.path);
 }
 
+/// errors  another command has removed or replaced one of the partners
+Outcome<Void> check_partners(const Volume& volume, const std::vector<std::string>& partners) {
+  for (const std::string& name : partners)
+    if (find_brick(volume, name) == nullptr)
+      return refuse(
+          fmt::format("another command has just given up brick {} of the same set; wait for "
+                      "self-heal, and try again",
+                      name));
+  return Void{};
+}
+
 /// Returns whether the volume has changed.
 Outcome<bool> rename_in_volume(VolumeRecord& record, const RenameHost& command) {
   bool is_changed = false;
@@ -327,6 +338,7 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
 Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command) {
   TRY(VolumeRecord* const record, get_mutable(state, command.volume));
   Volume& volume = record->volume;
+  TRY_VOID(check_partners(volume, command.partners));
   TRY(const std::size_t loss, loss_of_each(volume, command));
   if (command.bricks.size() >= volume.bricks.size())
     return refuse("Deleting all the bricks of the volume is not allowed");
@@ -365,6 +377,7 @@ Outcome<Change> apply_command(ClusterState& state, const Decommission& command) 
 Outcome<Change> apply_command(ClusterState& state, const ReplaceBrick& command) {
   TRY(VolumeRecord* const record, get_mutable(state, command.volume));
   Volume& volume = record->volume;
+  TRY_VOID(check_partners(volume, command.partners));
   const bool is_reset = brick_name(command.target) == command.source;
   const Brick* source = find_brick(volume, command.source);
   if (!is_reset && !(source != nullptr ? geometry_of(volume, *source).is_redundant()

@@ -78,8 +78,9 @@ struct AddBricks {
 /// count, replicas from every replica set.
 struct RemoveBricks {
   std::string volume;
-  std::vector<std::string> bricks;  // "HOST:/path"
-  std::uint32_t replica = 0;        // 0: not given
+  std::vector<std::string> bricks;         // "HOST:/path"
+  std::uint32_t replica = 0;               // 0: not given
+  std::vector<std::string> partners = {};  // see partners_of()
 };
 
 /// Sets or clears the decommissioned flag of bricks. A decommissioned brick receives no new files,
@@ -98,6 +99,7 @@ struct ReplaceBrick {
   std::string source;
   Brick target;
   std::vector<std::string> node_names;
+  std::vector<std::string> partners = {};  // see partners_of()
 };
 
 /// Changes the host name in a node's bricks, in its spares, and in the records of snapshots.

@@ -67,10 +67,10 @@ ASHLAR_COMMAND(StopVolume, "stop-volume", volume, force)
 ASHLAR_COMMAND(DeleteVolume, "delete-volume", volume, nodes)
 ASHLAR_COMMAND(AddBricks, "add-bricks", volume, bricks, replica, arbiter, node_names, force,
                class_name, geometry)
-ASHLAR_COMMAND(RemoveBricks, "remove-bricks", volume, bricks, replica)
+ASHLAR_COMMAND(RemoveBricks, "remove-bricks", volume, bricks, replica, partners)
 ASHLAR_COMMAND(Decommission, "decommission", volume, bricks, is_on)
 ASHLAR_COMMAND(RenameHost, "rename-host", node, from, to, path)
-ASHLAR_COMMAND(ReplaceBrick, "replace-brick", volume, source, target, node_names)
+ASHLAR_COMMAND(ReplaceBrick, "replace-brick", volume, source, target, node_names, partners)
 ASHLAR_COMMAND(RemoveThinArbiter, "remove-thin-arbiter", volume)
 ASHLAR_COMMAND(DeleteSnapshot, "delete-snapshot", volume, name)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(QuotaLimit, account, is_objects, hard, soft_percent,

@@ -4,7 +4,7 @@ import shutil
 import time
 
 from e2e.good_copies_test import refusal
-from e2e.last_copy_test import heal
+from e2e.last_copy_test import heal, replace_words
 from lib.disks import FORMS
 from lib.kinds import create, for_kinds
 from lib.pool import PoolVolume, make_pool
@@ -101,3 +101,40 @@ def test_health_reports_files_that_heal_has_moved_aside(box):
     wait_for("the report", lambda: "files-set-aside" in str(health(node)[1]), poll_s=1)
     shutil.rmtree(volume.brick / ".glusterfs/lost+found")
     wait_for("its end", lambda: "files-set-aside" not in str(health(node)[1]), poll_s=1)
+
+
+def healed_volume(box, kind):
+    volume = create(box.node(), kind)
+    mount = volume.node.mount(volume.node, volume.name)
+    (mount / "file").write_bytes(bytes(range(251)) * 100)
+    mount.unmount()
+    heal(volume)
+    return volume
+
+
+@for_kinds("replica3", "disperse")
+def a_former_brick_does_not_rejoin_a_set_with_its_old_files(box, kind):
+    volume = healed_volume(box, kind)
+    volume.node.gluster(*replace_words(volume, 0))
+    heal(volume)
+    commands = [("replace-brick", "vol", volume.brick_name(1), volume.brick_name(0), "commit")]
+    if kind == "replica3":
+        commands.append(("add-brick", "vol", "replica", "4", volume.brick_name(0)))
+    for words in commands:
+        assert "from its earlier use" in volume.node.gluster("volume", *words, "force", check=False).stderr
+
+
+def test_dispersed_bricks_do_not_start_on_each_others_disks(box):
+    volume = healed_volume(box, "disperse")
+    first, second = volume.bricks[:2]
+
+    def swap():
+        for source, target in ((first, first.with_name("aside")), (second, first), (first.with_name("aside"), second)):
+            source.rename(target)
+
+    volume.stop()
+    swap()
+    assert "has the fragments of brick" in volume.node.gluster("volume", "start", "vol", check=False).stderr
+    swap()
+    volume.start("force")
+    assert (volume.node.mount(volume.node, "vol") / "file").read_bytes() == bytes(range(251)) * 100

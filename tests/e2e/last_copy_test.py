@@ -3,6 +3,7 @@
 import errno
 import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 from e2e.snapshot_commands_test import refusal
 from e2e.snapshot_crash_test import Writer
@@ -331,3 +332,44 @@ def an_active_snapshot_is_healed_and_then_survives_a_disk(box, kind):
     node.gluster("volume", "start", volume.name)
     heal(volume)
     assert_complete(volume)
+
+
+def test_a_write_during_the_removal_of_a_replica_is_kept(box):
+    volume = create(box, "replica2")
+    node = volume.node
+    mount = node.mount(node, "vol")
+    (mount / "file").write_bytes(b"old")
+    sync_tree(mount.path)
+    heal(volume)
+    hook = node.state / "hooks/1/remove-brick/pre/S10wait"
+    hook.parent.mkdir(parents=True, exist_ok=True)
+    hook.write_text('#!/bin/sh\ntouch "$0.waits"; while [ -e "$0.waits" ]; do sleep 0.1; done\n')
+    hook.chmod(0o755)
+    lose_brick(volume, 1)
+    with ThreadPoolExecutor() as pool:
+        words = ("volume", "remove-brick", "vol", "replica", "1", volume.brick_name(), "force")
+        removal = pool.submit(node.gluster, *words, check=False)
+        wait_for("the hook", hook.with_suffix(".waits").exists)
+        (mount / "file").write_bytes(NEWER)
+        sync_tree(mount.path)
+        hook.with_suffix(".waits").unlink()
+    assert removal.result().returncode != 0
+    assert (node.mount(node, "vol") / "file").read_bytes() == NEWER
+
+
+def test_two_nodes_do_not_replace_bricks_of_one_set_at_once(box):
+    nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes, *FORMS["disperse"][0])
+    mount = nodes[0].mount(nodes[0], "vol")
+    (mount / "file").write_bytes(NEWER)
+    mount.unmount()
+    heal(volume)
+    nodes[0].gluster("volume", "heal", "vol", "disable")
+
+    def replace(index):
+        old = f"{nodes[index].address}:{volume.bricks[index]}"
+        return nodes[index].gluster("volume", "replace-brick", "vol", old, old + "-new", "commit", "force", check=False)
+
+    with ThreadPoolExecutor() as pool:
+        assert any([outcome.returncode != 0 for outcome in pool.map(replace, (0, 1))])
+    assert (nodes[2].mount(nodes[2], "vol") / "file").read_bytes() == NEWER

@@ -68,6 +68,50 @@ def test_bricks_that_leave_are_emptied_although_a_copy_is_new(box):
     assert all((mount / name).read_text() == name for name in names)
 
 
+def start_removal(volume, *indexes):
+    """Returns the words of the command when its migration has ended."""
+    words = ["remove-brick", volume.name, *map(volume.brick_name, indexes)]
+    volume.node.gluster("volume", *words, "start")
+    assert wait_until_done(volume, *words)["statusStr"] == "completed"
+    return ["volume", *words]
+
+
+def test_a_file_whose_recorded_names_are_outdated_blocks_the_commit(box):
+    volume = Volume.create(box.node(), bricks=2)
+    mount = volume.node.mount(volume.node, volume.name)
+    for number in range(20):
+        (mount / f"old{number}").write_text("text")
+    volume.set("storage.gfid2path", "off")
+    volume.stop()
+    volume.start()
+    volume.wait_for_bricks(mount, 2)
+    for number in range(20):
+        os.rename(mount / f"old{number}", mount / f"new{number}")
+        os.link(mount / f"new{number}", mount / f"link{number}")
+    removal = start_removal(volume, 1)
+    assert "the migration is incomplete" in volume.node.gluster(*removal, "commit", check=False).stderr
+
+
+def test_half_of_a_set_cannot_confirm_that_the_set_is_empty(box):
+    volume = Volume.create(box.node(), form=("replica", "2"), bricks=4)
+    removal = start_removal(volume, 2, 3)
+    volume.kill_brick(signal.SIGTERM, index=3)
+    assert "Bring them online" in volume.node.gluster(*removal, "commit", check=False).stderr
+    volume.start("force")
+    volume.node.gluster(*removal, "commit")
+
+
+def test_a_brick_that_is_being_removed_cannot_be_replaced(box):
+    volume = Volume.create(box.node(), form=("replica", "3"), bricks=6)
+    node, old = volume.node, volume.brick_name(4)
+    removal = start_removal(volume, 3, 4, 5)
+    replace = ("volume", "replace-brick", volume.name, old, f"{old}-new", "commit", "force")
+    for command in (replace, ("volume", "reset-brick", volume.name, old, "start")):
+        assert "is being removed" in node.gluster(*command, check=False).stderr
+    node.gluster(*removal, "stop")
+    node.gluster(*replace)
+
+
 @LIMIT
 def test_a_volume_grows_while_clients_work(box):
     volume, mounts, expected, workers = make_busy(box, bricks=2)

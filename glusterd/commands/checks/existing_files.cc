@@ -37,16 +37,22 @@ Outcome<Json> ask_for_contents(Bricks& bricks, const Brick& brick, Json args = J
 
 /// Returns the brick of the set whose files are to be taken in, or null if there is none.
 Outcome<const Brick*> find_brick_with_files(const Volume& volume, std::span<const Brick> set,
-                                            const NewDirectories& directories) {
+                                            const NewDirectories& directories, bool is_reset) {
   const auto is_new = [&](const Brick& brick) { return directories.contains(brick_name(brick)); };
   const Brick* source = nullptr;
   for (const Brick& brick : set) {
     if (!is_new(brick)) continue;
     const Json& contents = directories.at(brick_name(brick));
     const bool was_brick = flag_in(contents, "has_gfids");
-    if (list_in(contents, "names").empty() ||
-        (was_brick && text_in(contents, "volume_id") == volume.id.text()))
-      continue;
+    if (list_in(contents, "names").empty()) continue;
+    if (was_brick && text_in(contents, "volume_id") == volume.id.text()) {
+      if (is_reset || std::ranges::all_of(set, is_new)) continue;
+      // The other bricks record missed changes only for the members of their set.
+      return refuse(
+          fmt::format("brick {} has files from its earlier use in volume {}, and self-heal cannot "
+                      "tell which of them are outdated. Give a new, empty directory",
+                      brick_name(brick), volume.name));
+    }
     if (!std::ranges::all_of(set, is_new))
       return refuse_files(brick, "self-heal would replace its files with those of the volume");
     if (was_brick) continue;  // a volume is put together from the bricks of a former one
@@ -89,7 +95,7 @@ Outcome<Void> check_names_are_free(Bricks& bricks, const Volume& volume, const B
 }  // namespace
 
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
-                                         const std::vector<Brick>& fresh) {
+                                         const std::vector<Brick>& fresh, bool is_reset) {
   NewDirectories directories;
   const auto list = [&](const Brick& brick) -> Outcome<Void> {
     TRY(Json contents, ask_for_contents(bricks, brick));
@@ -100,7 +106,7 @@ Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
   FileImport files;
   const std::vector<std::span<const Brick>> sets = brick_sets(volume);
   for (const std::span<const Brick> set : sets) {
-    TRY(const Brick* source, find_brick_with_files(volume, set, directories));
+    TRY(const Brick* source, find_brick_with_files(volume, set, directories, is_reset));
     if (source == nullptr) continue;
     TRY_VOID(check_names_are_free(bricks, volume, *source,
                                   list_in(directories.at(brick_name(*source)), "names")));

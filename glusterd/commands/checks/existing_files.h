@@ -20,8 +20,9 @@ struct FileImport {
 /// release before 0.4.0 does not report the contents of its directories. Suspends.
 /// volume  the volume after the change
 /// fresh   its new bricks
+/// is_reset  they replace themselves, so they have been members of their sets all along
 /// errors  a directory has files that heal would remove, or that clients could not read
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
-                                         const std::vector<Brick>& fresh);
+                                         const std::vector<Brick>& fresh, bool is_reset = false);
 
 }  // namespace ashlar::glusterd

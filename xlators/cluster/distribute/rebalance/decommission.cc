@@ -92,37 +92,44 @@ std::set<Gfid> Rebalance::directories_of(Child child, const std::vector<std::str
   return directories;
 }
 
+namespace {
+
+/// Returns whether the request has reached the brick, or more than half of the translator's
+/// children. Fewer can all have missed the same file.
+/// errors  again: a creation has not ended. Suspends; cost 1 round trip
+Result<bool> seal_majority(Xlator& xlator, Call call) {
+  if (xlator.children().empty()) {
+    Ipc request{.op = seal::set_ipc};
+    const Result<Ipc::Reply> reply = xlator.fop(call, request);
+    if (!reply && reply.error() == Errno::again) return std::unexpected(reply.error());
+    return reply || reply.error() != Errno::notconn;
+  }
+  std::size_t sealed = 0;
+  for (const Result<bool>& outcome :
+       parallel(xlator.children(), [&](Xlator* child) { return seal_majority(*child, call); })) {
+    TRY(const bool is_sealed, outcome);
+    if (is_sealed) ++sealed;
+  }
+  return 2 * sealed > xlator.children().size();
+}
+
+}  // namespace
+
 /// Makes the bricks of a subvolume refuse new files. Those that are down cannot form a quorum
 /// without one that refuses. Bricks of earlier releases do not know the request.
-/// errors  notconn: no brick is up · again: a creation has not ended. Suspends; cost 1 round trip
+/// errors  notconn: too few bricks are up · as seal_majority(). Suspends; cost 1 round trip
 Result<Void> Rebalance::seal_bricks(Child child) {
-  std::vector<Xlator*> bricks;
-  for (std::vector<Xlator*> ahead = {xlator().children()[child]}; !ahead.empty();) {
-    Xlator* next = ahead.back();
-    ahead.pop_back();
-    if (next->children().empty()) bricks.push_back(next);
-    ahead.insert(ahead.end(), next->children().begin(), next->children().end());
-  }
-  const auto replies = parallel(bricks, [&](Xlator* brick) {
-    Call call = call_;
-    Ipc request{.op = seal::set_ipc};
-    return brick->fop(call, request);
-  });
-  bool is_reached = false;
-  for (const Result<Ipc::Reply>& reply : replies) {
-    if (!reply && reply.error() == Errno::again) return std::unexpected(reply.error());
-    is_reached = is_reached || reply || reply.error() != Errno::notconn;
-  }
-  // A subvolume can answer for the inventory with too few bricks to know all of its files.
-  if (!is_reached || !is_up_[child])
-    return raise(Errno::notconn, fmt::format("subvolume {} is down", child_name(child)));
+  TRY(const bool is_sealed, seal_majority(*xlator().children()[child], call_));
+  if (!is_sealed || !is_up_[child])
+    return raise(Errno::notconn,
+                 fmt::format("too many bricks of subvolume {} are down", child_name(child)));
   return Void{};
 }
 
 /// Seals the decommissioned subvolumes and counts their files. It finds them by their handles and
 /// asks no other subvolume, so it also finds those in directories that exist nowhere else.
 /// Deleted files count while they are open.
-/// Suspends; cost 18 round trips for each subvolume, and 3 for each file
+/// Suspends; cost 18 round trips for each subvolume, and 4 for each file
 Result<Void> Rebalance::examine_decommissioned() {
   Migrator migrator(migrator_parts_, call_, {});
   for (const Child child : all_) {
@@ -134,11 +141,17 @@ Result<Void> Rebalance::examine_decommissioned() {
       for (const std::string& word : std::set(words.begin(), words.end())) {
         const std::optional<Gfid> gfid = Gfid::parse(word);
         if (!gfid) continue;
+        // The names serve only the report, because the records of them can be outdated.
         const Result<std::vector<Loc>> names = migrator.find_names(child, *gfid);
-        if (names ? names->empty() : is_absent(names.error().code)) continue;
-        if (!names && names.error() == Errno::notconn) return std::unexpected(names.error());
+        const Loc file = Loc::of(inodes().intern(*gfid));
+        Call call = call_;
+        Lookup look{.loc = file, .xdata = with_own_keys({})};
+        const Result<Lookup::Reply> found = at(child, call, look);
+        if (found ? is_linkto(found) || found->stat.nlink == 0 : is_absent(found.error().code))
+          continue;
+        if (!found && found.error() == Errno::notconn) return std::unexpected(found.error());
         count_remaining(SkipReason::arrived, child,
-                        names ? names->front() : Loc::of(inodes().intern(*gfid)), {},
+                        names && !names->empty() ? names->front() : file, {},
                         fmt::format("it is still on {}", child_name(child)));
       }
     }
