@@ -5,6 +5,7 @@
 
 #include "protocol/entry_keys.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/ops/export.h"
@@ -213,22 +214,10 @@ Result<std::optional<Iatt>> object_at(Request& request, const Loc& loc) {
   return std::unexpected(std::move(found).error());
 }
 
-/// Implements RENAME_NOREPLACE. The protocol's RENAME always replaces the target, but LINK fails
-/// atomically if the name exists, so this links the new name and then unlinks the old one. A
-/// directory cannot be linked: it is renamed after a check, and can replace only an empty directory
-/// that was created since.
-/// cost  3 fops; few programs use the flag
-Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
-  TRY(const std::optional<Iatt> source, object_at(request, from));
-  if (!source) return fail(Errno::noent);
-  if (source->is_dir()) {
-    TRY(const std::optional<Iatt> taken, object_at(request, to));
-    if (taken) return fail(Errno::exist);
-    Rename op{.from = std::move(from), .to = std::move(to)};
-    TRY(Rename::Reply reply, request.send(op));
-    return reply.stat;
-  }
-  const InodePtr inode = request.graph().inodes().intern(source->gfid, source->type());
+/// Emulates RENAME_NOREPLACE for bricks without the conditional rename. LINK fails atomically if
+/// the name exists, so this links the new name and then unlinks the old one.
+Result<Iatt> link_and_unlink(Request& request, const Iatt& source, Loc from, Loc to) {
+  const InodePtr inode = request.graph().inodes().intern(source.gfid, source.type());
   Link link{.from = Loc::of(inode), .to = to};
   link.to.inode = inode;
   link.xdata.set_gfid(rename_keys::old_parent, from.pargfid());
@@ -238,12 +227,36 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
   Result<Unlink::Reply> unlinked = request.send(op);
   // If another client has removed the old name meanwhile, the result is the same.
   if (unlinked || unlinked.error() == Errno::noent) return linked.stat;
+  // If the old name may be gone, the new one may be the file's last.
+  if (const Error& error = unlinked.error(); error == Errno::notconn || error == Errno::timedout ||
+                                             error == Errno::io || error == Errno::nospc)
+    return std::unexpected(error);
   Unlink undo{.loc = std::move(to)};
   undo.xdata.set_int(recycle::bypass_key, 1);
   if (Result<Unlink::Reply> undone = request.send(undo); !undone)
     request.bridge().log_.warning("<gfid:{}> keeps two names after a failed rename: {}",
-                                  source->gfid.text(), describe(undone.error()));
+                                  source.gfid.text(), describe(undone.error()));
   return std::unexpected(std::move(unlinked).error());
+}
+
+/// Implements RENAME_NOREPLACE, which mv(1) tries first. A directory has no conditional rename: it
+/// is renamed after a check, and can replace only an empty directory that was created since.
+/// cost  2 fops; 3 for a directory
+Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
+  TRY(const std::optional<Iatt> source, object_at(request, from));
+  if (!source) return fail(Errno::noent);
+  Rename op{.from = from, .to = to};
+  if (source->is_dir()) {
+    TRY(const std::optional<Iatt> taken, object_at(request, to));
+    if (taken) return fail(Errno::exist);
+  } else {
+    op.xdata.set_gfid(replace_condition::key, Gfid::null());
+  }
+  const Result<Rename::Reply> reply = request.send(op);
+  if (reply) return reply->stat;
+  if (reply.error() == Errno::isdir) return fail(Errno::exist);
+  if (reply.error() != Errno::opnotsupp || source->is_dir()) return std::unexpected(reply.error());
+  return link_and_unlink(request, *source, std::move(from), std::move(to));
 }
 
 // RENAME_EXCHANGE and RENAME_WHITEOUT are refused, because the protocol's RENAME has no flags.

@@ -139,8 +139,10 @@ TEST_F(FuseEntries, RefusesRenameFlagsThatTheProtocolHasNot) {
   });
 }
 
-TEST_F(FuseEntries, RenamesToAFreeNameByALink) {
+TEST_F(FuseEntries, RenamesToAFreeNameByALinkOnOlderBricks) {
   with({}, [&] {
+    child->on<Rename>(
+        [](Call&, Rename&) -> Result<Rename::Reply> { return fail(Errno::opnotsupp); });
     std::string calls;
     child->on<Link>([&](Call&, Link& op) -> Result<Link::Reply> {
       calls += "link " + op.to.name;
@@ -157,18 +159,24 @@ TEST_F(FuseEntries, RenamesToAFreeNameByALink) {
 
 TEST_F(FuseEntries, ARenameToAFreeNameThatFailsLeavesTheOldName) {
   with({}, [&] {
+    child->on<Rename>(
+        [](Call&, Rename&) -> Result<Rename::Reply> { return fail(Errno::opnotsupp); });
     child->on<Link>([](Call&, Link&) -> Result<Link::Reply> { return fail(Errno::exist); });
     EXPECT_EQ(rename_with(*kernel, RENAME_NOREPLACE), EEXIST);
     std::string gone;
+    Errno refusal = Errno::acces;
     child->on<Link>(
         [](Call&, Link&) -> Result<Link::Reply> { return Link::Reply{.stat = iatt(2)}; });
     child->on<Unlink>([&](Call&, Unlink& op) -> Result<Unlink::Reply> {
       gone += op.loc.name;
-      if (op.loc.name == "f2") return fail(Errno::acces);
+      if (op.loc.name == "f2") return fail(refusal);
       return Unlink::Reply{};
     });
     EXPECT_EQ(rename_with(*kernel, RENAME_NOREPLACE), EACCES);
-    EXPECT_EQ(gone, "f2f3");
+    EXPECT_EQ(std::exchange(gone, ""), "f2f3");
+    refusal = Errno::notconn;
+    EXPECT_EQ(rename_with(*kernel, RENAME_NOREPLACE), ENOTCONN);
+    EXPECT_EQ(gone, "f2") << "the new name may be the only one";
   });
 }
 
