@@ -24,7 +24,7 @@ WAYS = {
     "flock": lambda fd: fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB),
 }
 
-# Locks /gfapi, and answers each line with the errno of a write, or 0.
+# Locks /gfapi, and answers each line with the errno of a write, or 0. The line "unlock" releases the lock.
 PROGRAM = """
 import ctypes, os, struct, sys
 from ctypes import c_long, c_void_p
@@ -37,7 +37,10 @@ assert lib.glfs_init(fs) == 0
 fd = c_void_p(lib.glfs_open(fs, b"/gfapi", os.O_RDWR))
 assert lib.glfs_posix_lock(fd, 6, ctypes.create_string_buffer(struct.pack("hhqqi", 1, 0, 0, 0, 0), 32)) == 0
 for line in sys.stdin:
-    status = lib.glfs_pwrite(fd, b"new", c_long(3), c_long(int(line)), 0, None, None)
+    if line.startswith("unlock"):
+        status = lib.glfs_posix_lock(fd, 6, ctypes.create_string_buffer(struct.pack("hhqqi", 2, 0, 0, 0, 0), 32))
+    else:
+        status = lib.glfs_pwrite(fd, b"new", c_long(3), c_long(int(line)), 0, None, None)
     print(ctypes.get_errno() if status < 0 else 0, flush=True)
 """
 
@@ -123,6 +126,21 @@ def a_lock_survives_a_switch_and_a_restart(box, kind):
     holders.program.communicate()
     for fd, lock in holders.rival_locks():  # the kernel releases a file in the background
         wait_for("the release of the lock", lambda fd=fd, lock=lock: is_granted(lock, fd))
+
+
+@for_kinds("replica3", "stripe")
+def a_switch_does_not_reclaim_a_lock_that_was_released_during_an_outage(box, kind):
+    holders = Holders(box, kind)
+    for fd in holders.fds.values():
+        os.close(fd)
+    holders.volume.stop()
+    assert holders.write_in_program("unlock") in (0, errno.ENOTCONN)
+    holders.volume.start()
+    holders.volume.wait_for_bricks(holders.rival, len(holders.volume.bricks))
+    wait_for("a write", lambda: holders.write_in_program(0) == 0)
+    holders.switch_graphs()
+    assert holders.write_in_program(0) == 0
+    assert all(is_granted(lock, fd) for fd, lock in holders.rival_locks())
 
 
 @for_kinds("distribute", "2x3", "disperse", "stripe", "sharded-replica3", "sharded-2xdisperse")

@@ -100,18 +100,23 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, int command, stru
     lock = front::to_posix(reply.flock);
     return Void{};
   }
-  if ((command == F_SETLKW || command == F_SETLKW64) && range.type != Flock::unlock) {
+  const auto record = [&] { request.volume().record_lock(range, file, gfid, is_mandatory); };
+  const bool waits = command == F_SETLKW || command == F_SETLKW64;
+  if (waits && range.type != Flock::unlock) {
     op.cmd = LockCmd::setlkw;
     op.fd = {};
     TRY_VOID(wait_for_lock(request, file, op));
-  } else if (command == F_SETLK || command == F_SETLK64 || command == F_SETLKW ||
-             command == F_SETLKW64) {
-    TRY_VOID(request.send(op));
-  } else {
-    return fail(Errno::inval);
+    record();
+    return Void{};
   }
-  request.volume().record_lock(range, file, gfid, is_mandatory);
-  return Void{};
+  if (!waits && command != F_SETLK && command != F_SETLK64) return fail(Errno::inval);
+  return request.volume().lock_requests.run([&]() -> Result<Void> {
+    // A released lock must not be reclaimed, even if the bricks never receive this request.
+    if (range.type == Flock::unlock) record();
+    TRY_VOID(request.send(op));
+    if (range.type != Flock::unlock) record();
+    return Void{};
+  });
 }
 
 int lock_file(glfs_fd_t* given, int command, struct flock* lock, bool is_mandatory) {

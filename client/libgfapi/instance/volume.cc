@@ -134,6 +134,7 @@ Result<Void> Volume::switch_to(Graph& next) {
   }
   use_->wait_unused(lane_.now() + front::switch_timeout);
   graph().catch_up();
+  lock_requests.wait_for_all();
   move_files(graph(), next);
   front::keep_failed_changes(graph(), sync_errors);
   move_files(graph(), next);  // calls that were in flight may have opened files meanwhile

@@ -112,6 +112,7 @@ class Volume {
   front::SyncErrors sync_errors;
   PausedListings paused_listings;
   std::list<WaitingLock> waiting_locks;
+  front::LockRequests lock_requests;
 
  private:
   void hold_requests(Nanos until);

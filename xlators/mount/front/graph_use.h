@@ -21,4 +21,26 @@ struct GraphUse {
   }
 };
 
+/// Counts the non-blocking lock requests whose outcome is not recorded yet. A graph switch waits
+/// for them without a limit, because it transfers only the recorded locks.
+class LockRequests {
+ public:
+  /// Runs `work`, which sends a request and records its outcome. Suspends.
+  template <class Work>
+  auto run(Work work) {
+    ++count_;
+    auto outcome = work();
+    if (--count_ == 0) ended_.notify_all();
+    return outcome;
+  }
+  /// Suspends.
+  void wait_for_all() {
+    ended_.wait_until([this] { return count_ == 0; });
+  }
+
+ private:
+  std::size_t count_ = 0;
+  Condition ended_;
+};
+
 }  // namespace ashlar::front

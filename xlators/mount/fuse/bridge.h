@@ -48,6 +48,8 @@ struct Handle {
   std::uint64_t id = 0;
   std::uint64_t node = 0;
   FdPtr fd;
+  /// Differs from `fd` in O_APPEND. Null until a write needs it, and after a graph switch.
+  FdPtr other_fd = {};
   bool is_dir = false;
   bool is_readable = false;
   bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
@@ -200,6 +202,7 @@ class Bridge {
   bool has_refused_rename_flags_ = false;  ///< The cause is logged only once.
   front::SyncErrors sync_errors_;
   std::list<WaitingLock> waiting_locks_;
+  front::LockRequests lock_requests_;
   Recorder recorder_{*this};
   Pause pause_{*this};
   Takeover takeover_{*this};

@@ -63,18 +63,23 @@ Result<Void> Bridge::switch_to(Graph& next) {
   // graph. The wait is bounded, so that an unresponsive brick does not stall the mount.
   graph_->wait_unused(lane_.now() + front::switch_timeout);
   from.catch_up();
+  lock_requests_.wait_for_all();
   move_nodes(next, root);
-  std::vector<Handle*> open;
+  // A RELEASE that is still in flight can drop a handle, and an OPEN can reuse its id.
+  std::vector<std::pair<std::uint64_t, FdPtr>> open;
   for (auto& handle : handles_)
-    if (handle && &handle->fd->inode()->table() != inodes_) open.push_back(handle.get());
+    if (handle && &handle->fd->inode()->table() != inodes_)
+      open.emplace_back(handle->id, handle->fd);
   constexpr std::size_t at_once = 64;
   for (std::size_t start = 0; start < open.size(); start += at_once) {
     const std::size_t count = std::min(open.size() - start, at_once);
-    parallel(std::span(open).subspan(start, count), [&](Handle* handle) {
-      move_handle(from, *handle);
+    parallel(std::span(open).subspan(start, count), [&](const auto& one) {
+      Handle* handle = find_handle(one.first);
+      if (handle && handle->fd == one.second) move_handle(from, *handle);
       return true;
     });
   }
+  open.clear();
   front::keep_failed_changes(from, sync_errors_);
   std::unique_ptr<GraphUse> old = std::move(graph_);
   graph_ = std::make_unique<GraphUse>();
@@ -103,9 +108,12 @@ void Bridge::move_nodes(Graph& next, const InodePtr& root) {
 
 void Bridge::move_handle(Graph& from, Handle& handle) {
   const FdPtr old = handle.fd;
+  const std::uint64_t id = handle.id;
+  handle.other_fd = {};
   if (handle.broken == Errno::ok) {
     front::Handover handover(from, *next_graph_, sync_errors_, log_);
     Result<FdPtr> fd = handover.file(old, handle.is_dir, locks_of(handle));
+    if (find_handle(id) != &handle || handle.fd != old) return;  // released meanwhile
     if (handover.has_lost_writes()) {
       handle.write_error = Errno::io;
       recorder_.handle_changed(handle);

@@ -50,6 +50,7 @@ struct Node {
   bool was_locked = false;        ///< A process of this mount has requested a lock on it.
   bool has_new_size = false;      ///< The kernel may not have applied it yet, see KernelCache.
   bool may_seem_shorter = false;  ///< The kernel may have a smaller size than `stat`.
+  bool had_short_read = false;    ///< A read has ended before `stat.size` since that was reported.
   bool is_dirty = false;          ///< A crash could lose acknowledged changes, see Recorder.
   bool has_lost_writes = false;   ///< A crash may have, and no fsync has reported that yet.
   bool is_resolved = true;  ///< False after a graph switch, until the new graph has looked it up.

@@ -182,6 +182,7 @@ double Request::record_attributes(Node& node, const Iatt& stat) const {
   const double timeout_s = bridge_.cache_.grant_attributes(node, stat, asked_);
   node.pages.observe(stat);
   node.stat = stat;
+  node.had_short_read = false;
   const bool has_setid = stat.is_regular() && (stat.mode & (S_ISUID | S_ISGID)) != 0;
   if (std::exchange(node.has_setid, has_setid) != has_setid) bridge_.recorder_.node_changed(node);
   return timeout_s;

@@ -1,7 +1,9 @@
 // Operations on open files: read, write, flush, release, fsync.
 #include <fcntl.h>
 
+#include "protocol/fops/gone.h"
 #include "protocol/lock_keys.h"
+#include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -25,8 +27,9 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
           .flag = static_cast<std::uint32_t>(info->flags)};
   TRY(Read::Reply reply, request.send(op));
   // The kernel takes a short read for the end of the file.
-  if (Node* node = request.bridge().nodes_.find(id); node && reply.data.size() < size)
-    node->may_seem_shorter |= op.offset + reply.data.size() < node->stat.size;
+  if (Node* node = request.bridge().nodes_.find(id);
+      node && reply.data.size() < size && op.offset + reply.data.size() < node->stat.size)
+    node->may_seem_shorter = node->had_short_read = true;
   if (request.lacks_handle(info)) {
     ImplicitOpens& opens = request.bridge().implicit_opens_;
     const bool is_at_end = reply.at_end || reply.data.size() < size;
@@ -113,6 +116,31 @@ Result<Write::Reply> write_directly(Request& request, fuse_ino_t id, Write& op, 
   return reply;
 }
 
+/// Translators and bricks append if the fd was opened with O_APPEND. But fcntl can change that
+/// flag, and the pages of a mapping are never appended. Such a write gets a second fd.
+/// Suspends; cost 0 for other writes, 2 round trips to open the fd, and 1 if the handle has locks
+Result<Void> match_append_flag(Request& request, const fuse_file_info& info, Write& op) {
+  const int wanted =
+      info.writepage ? 0 : flags_for_bricks(request.options(), info.flags) & O_APPEND;
+  const FdPtr first = op.fd;
+  if ((first->flags() & O_APPEND) == wanted) return Void{};
+  Bridge& bridge = request.bridge();
+  Handle& handle = *bridge.find_handle(info.fh);  // the kernel releases it only after its writes
+  // This fails if the first fd has lost a lock.
+  if (!bridge.locks_of(handle).empty()) TRY_VOID(front::read_lockinfo(request.graph(), first));
+  Result<FdPtr> other = handle.fd == first ? handle.other_fd : FdPtr();
+  if (!*other)
+    other = front::open_again(
+        request.graph(), FdPtr(new Fd(first->inode(), first->flags() ^ O_APPEND, first->pid())));
+  // Older bricks cannot open a deleted file again. The kernel has put its end into the offset.
+  if (wanted != 0 && is_gone(other)) return Void{};
+  TRY(op.fd, std::move(other));
+  if (handle.fd == first && !bridge.switching_) handle.other_fd = op.fd;
+  // Close and fsync use the first fd, so this write must not be buffered.
+  op.xdata.set_uint(keys::write_update_atomic, 1);
+  return Void{};
+}
+
 /// The payload refers to the buffer into which the request was read, so the data is not copied.
 Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const char* data,
                    std::size_t size, off_t offset, fuse_file_info* info) {
@@ -127,6 +155,7 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
            .offset = static_cast<std::uint64_t>(offset),
            .flag = static_cast<std::uint32_t>(info->flags),
            .data = Payload(bytes)};
+  TRY_VOID(match_append_flag(request, *info, op));
   if (info->writepage) request.bridge().direct_writes_.copy_into(id, op.offset, bytes.bytes());
   const Handle* handle = request.bridge().find_handle(info->fh);
   const bool is_direct =

@@ -211,6 +211,21 @@ void refresh_caches(Request& request, fuse_ino_t id, const fuse_file_info& info,
     node->may_seem_shorter = true;
 }
 
+/// Takes or releases a lock without waiting for its holder, and records that. Suspends.
+Result<Lk::Reply> try_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
+                           const Flock& lock) {
+  TRY(FdPtr fd, request.fd(&info));
+  // A released lock must not be reclaimed, even if the bricks never receive this request.
+  if (lock.type == Flock::unlock) record_lock(request, id, info, lock);
+  Lk op{.fd = std::move(fd),
+        .cmd = LockCmd::setlk,
+        .flock = lock,
+        .xdata = lock_xdata(request.bridge())};
+  TRY(Lk::Reply reply, request.send(op));
+  if (lock.type != Flock::unlock) record_lock(request, id, info, lock);
+  return reply;
+}
+
 Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
                       bool wait) {
   request.set_lock_owner(info.lock_owner);
@@ -220,18 +235,12 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   Lk::Reply reply;
   if (wait && lock.type != Flock::unlock) {
     TRY(reply, wait_for_lock(request, id, info, lock));
+    record_lock(request, id, info, lock);
   } else {
-    TRY(FdPtr fd, request.fd(&info));
-    // A released lock must not be reclaimed, even if the bricks never receive this request.
-    if (lock.type == Flock::unlock) record_lock(request, id, info, lock);
-    Lk op{.fd = std::move(fd),
-          .cmd = LockCmd::setlk,
-          .flock = lock,
-          .xdata = lock_xdata(request.bridge())};
-    TRY(reply, request.send(op));
+    TRY(reply,
+        request.bridge().lock_requests_.run([&] { return try_lock(request, id, info, lock); }));
   }
   if (lock.type != Flock::unlock) {
-    record_lock(request, id, info, lock);
     request.bridge().mapped_writes_.lock_granted(id, reply, returns);
     refresh_caches(request, id, info, reply);
   }

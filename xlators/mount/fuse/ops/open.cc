@@ -79,7 +79,8 @@ Result<FdPtr> open_verified(Request& request, fuse_ino_t id, int flags, bool is_
   content_serial =
       static_cast<std::uint64_t>(found->xdata.get_int(content_keys::serial).value_or(0));
   // With its write-back cache on, the kernel ignores the sizes that it is given.
-  const bool is_resized = stat.size != node->stat.size && !bridge.options_.kernel_writeback_cache;
+  const bool is_resized = (stat.size != node->stat.size || node->had_short_read) &&
+                          !bridge.options_.kernel_writeback_cache;
   const bool has_new_rights =
       stat.mode != node->stat.mode || stat.uid != node->stat.uid || stat.gid != node->stat.gid;
   if ((is_resized || has_new_rights) && !is_final) return fail(Errno::stale);

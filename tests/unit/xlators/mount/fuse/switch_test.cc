@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tests/unit/xlators/mount/fuse/fuse_test.h"
+#include "xlators/mount/front/handover.h"
 
 namespace ashlar {
 namespace {
@@ -171,6 +172,56 @@ TEST_F(FuseSwitch, LocksAreHeldOnTheNewGraph) {
     switch_now();
     EXPECT_EQ(asked, (std::vector<std::pair<std::string, std::uint32_t>>{
                          {"old", Flock::write}, {"old", Flock::unlock}, {"new", Flock::write}}));
+  });
+}
+
+TEST_F(FuseSwitch, ALockThatIsGrantedAfterTheTimeoutOfTheSwitchIsHeldOnTheNewGraph) {
+  with_open_file([&] {
+    child->on<Lk>([](Call&, Lk& op) -> Result<Lk::Reply> {
+      if (op.flock.type == Flock::write) this_fiber::sleep_for(front::switch_timeout + 200ms);
+      return Lk::Reply{.flock = op.flock};
+    });
+    second.child->on<Lk>([](Call&, Lk&) -> Result<Lk::Reply> { return Lk::Reply{}; });
+    fuse_lk_in in{};
+    in.fh = handle;
+    in.lk.type = F_WRLCK;
+    const std::uint64_t request = kernel->send(FUSE_SETLK, file, K::bytes_of(in));
+    while (std::ranges::count(child->seen, "lk") == 0) this_fiber::sleep_for(1ms);
+    switch_now();
+    EXPECT_EQ(kernel->receive(request).error, 0);
+    EXPECT_EQ(std::ranges::count(second.child->seen, "lk"), 1);
+  });
+}
+
+TEST_F(FuseSwitch, AFileThatIsReleasedWhileItMovesIsClosedOnTheNewGraph) {
+  with_open_file([&] {
+    InodePtr inode;
+    second.child->on<Open>([&](Call& call, Open& op) -> Result<Open::Reply> {
+      inode = op.loc.inode;
+      return Open::Reply{.fd = FdPtr(new Fd(inode, op.flags, call.pid))};
+    });
+    child->on<Lk>([&](Call&, Lk& op) -> Result<Lk::Reply> {
+      while (op.flock.type == Flock::unlock && std::ranges::count(child->seen, "fsync") == 0)
+        this_fiber::sleep_for(10ms);
+      return Lk::Reply{.flock = op.flock};
+    });
+    fuse_lk_in lock{};
+    lock.fh = handle;
+    lock.lk.type = F_WRLCK;
+    lock.lk_flags = FUSE_LK_FLOCK;
+    ASSERT_EQ(kernel->ask(FUSE_SETLK, file, K::bytes_of(lock)).error, 0);
+    fuse_release_in release{};
+    release.fh = handle;
+    release.release_flags = FUSE_RELEASE_FLOCK_UNLOCK;
+    const std::uint64_t request = kernel->send(FUSE_RELEASE, file, K::bytes_of(release));
+    child->on<Fsync>([&](Call&, Fsync&) -> Result<Fsync::Reply> {
+      EXPECT_EQ(kernel->receive(request).error, 0);
+      return PrePostReply{};
+    });
+    while (std::ranges::count(child->seen, "lk") < 2) this_fiber::sleep_for(1ms);
+    switch_now();
+    ASSERT_TRUE(inode);
+    EXPECT_EQ(inode->open_fds(), 0U);
   });
 }
 
