@@ -69,18 +69,22 @@ static void every_call_ends_in_its_callback(void **state) {
   for (int i = 0; i < calls; ++i) free(call[i]);
 }
 
-static void whole_sectors_past_the_end_are_zeros(void **state) {
+static void only_a_partial_last_sector_is_padded(void **state) {
   static char sector[1024];
   struct call *call = new_call();
-  const struct iovec all = {sector, sizeof sector}, part = {sector, 700};
+  const struct iovec all = {sector, 512}, more = {sector, sizeof sector}, part = {sector, 700};
   glfs_t *fs = *state;
   make_file(fs, "short", "0123456789");
   glfs_fd_t *fd = glfs_open(fs, "short", O_RDONLY);
   memset(sector, 'x', sizeof sector);
   assert_ok(glfs_preadv_async(fd, &all, 1, 0, 0, note, call));
-  assert_int_equal(wait_for(call), sizeof sector);
+  assert_int_equal(wait_for(call), 512);
   assert_memory_equal(sector, "0123456789\0\0", 12);
-  assert_int_equal(sector[1023], 0);
+  assert_int_equal(sector[511], 0);
+  assert_ok(glfs_preadv_async(fd, &more, 1, 0, 0, note, call));
+  assert_int_equal(wait_for(call), 10);
+  assert_ok(glfs_preadv_async(fd, &all, 1, 512, 0, note, call));
+  assert_int_equal(wait_for(call), 0);
   assert_ok(glfs_preadv_async(fd, &part, 1, 0, 0, note, call));
   assert_int_equal(wait_for(call), 10);
   assert_ok(glfs_close(fd));
@@ -137,12 +141,30 @@ static void a_callback_may_ask_for_the_next(void **state) {
   free(chain);
 }
 
+static void concurrent_calls_at_the_file_offset_do_not_overlap(void **state) {
+  enum { calls = 16, block = 4096 };
+  static char blocks[calls][block];
+  struct call *call[calls];
+  glfs_fd_t *fd = glfs_creat(*state, "queued", O_RDWR | O_SYNC, 0600);
+  for (int i = 0; i < calls; ++i) assert_ok(glfs_write_async(fd, blocks[i], block, 0, note, call[i] = new_call()));
+  for (int i = 0; i < calls; ++i) assert_int_equal(wait_for(call[i]), block);
+  assert_int_equal(glfs_lseek(fd, 0, SEEK_END), sizeof blocks);
+  ssize_t total = glfs_lseek(fd, 10000, SEEK_SET);
+  for (int i = 0; i < calls; ++i) assert_ok(glfs_read_async(fd, blocks[i], block, 0, note, call[i]));
+  for (int i = 0; i < calls; ++i) total += wait_for(call[i]);
+  assert_int_equal(total, sizeof blocks);
+  assert_int_equal(glfs_lseek(fd, 0, SEEK_CUR), sizeof blocks);
+  assert_ok(glfs_close(fd));
+  for (int i = 0; i < calls; ++i) free(call[i]);
+}
+
 int async_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(every_call_ends_in_its_callback),
-      cmocka_unit_test(whole_sectors_past_the_end_are_zeros),
+      cmocka_unit_test(only_a_partial_last_sector_is_padded),
       cmocka_unit_test(failures_reach_the_callback),
       cmocka_unit_test(a_callback_may_ask_for_the_next),
+      cmocka_unit_test(concurrent_calls_at_the_file_offset_do_not_overlap),
   };
   return cmocka_run_group_tests_name("async", tests, group_begins, group_ends);
 }

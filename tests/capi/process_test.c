@@ -91,6 +91,21 @@ static void what_was_answered_survives_exit(void **state) {
   assert_string_equal(text_of(fs, "left"), "written before exit");
 }
 
+static void a_stable_write_survives_its_process(void **state) {
+  glfs_t *fs = *state;
+  make_file(fs, "stable", "");
+  const pid_t child = fork();
+  if (child == 0) {
+    struct glfs_stat after = {0};
+    glfs_fd_t *fd = glfs_open(fs, "stable", O_RDWR);
+    int faults = glfs_write(fd, "ab", 2, O_DSYNC) != 2;
+    faults += glfs_pwrite(fd, "cd", 2, 2, O_SYNC, NULL, &after) != 2;
+    _exit(faults || after.glfs_st_size != 4); /* the reply to a buffered write has no attributes */
+  }
+  wait_well(child);
+  assert_string_equal(text_of(fs, "stable"), "abcd");
+}
+
 static int count_entries(const char *path) {
   int count = 0;
   DIR *all = opendir(path);
@@ -152,6 +167,7 @@ int process_tests(void) {
       cmocka_unit_test(a_child_goes_on_with_what_was_open),
       cmocka_unit_test(a_child_keeps_no_locks_of_its_parent),
       cmocka_unit_test(what_was_answered_survives_exit),
+      cmocka_unit_test(a_stable_write_survives_its_process),
       cmocka_unit_test(instances_leave_nothing_behind),
   };
   return cmocka_run_group_tests_name("process", tests, group_begins, group_ends);

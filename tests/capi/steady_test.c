@@ -21,6 +21,8 @@ static void open_files_stay_usable(void **state) {
   assert_non_null(glfs_getcwd(fs, path, sizeof path));
   glfs_fd_t *fd = glfs_creat(fs, "steady", O_RDWR, 0600);
   assert_ok(lock_whole(fd));
+  /* A graph switch must not use a closed handle, which the address sanitizer would report. */
+  assert_ok(glfs_h_close(glfs_h_lookupat(fs, NULL, "/", NULL, 0)));
   puts("working");
   fflush(stdout);
   long count = 0;

@@ -65,7 +65,7 @@ def test_a_bad_sector_is_an_error_and_not_the_end_of_the_file(box):
     mount = volume.node.mount(volume.node, volume.name)
     for name in ("large", "small"):
         expect_errno(errno.EIO, (mount / name).read_bytes)
-        assert through_gfapi(volume, "read", name) == "EIO"
+        assert through_gfapi(volume, "read", name) == through_gfapi(volume, "async", name) == "EIO"
     # After some reads the client reads the brick's file itself.
     file = os.open(mount / "large", os.O_RDONLY | os.O_DIRECT)
     for _ in range(100):

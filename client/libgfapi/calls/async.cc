@@ -6,6 +6,7 @@
 
 #include "client/libgfapi/calls/attributes.h"
 #include "client/libgfapi/calls/io.h"
+#include "client/libgfapi/calls/offset_use.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -16,12 +17,14 @@ struct Completion {
   Iatt prestat, poststat;
   Payload data;             ///< To be copied to `into`.
   std::vector<iovec> into;  ///< The program's buffers.
-  bool fills_up = false;    ///< The part of `into` beyond the end of the file is zeroed.
+  bool fills_up = false;    ///< If the file ends in the last sector, the rest of that is zeroed.
 };
 
 Completion completion_of(const PrePostReply& reply) {
   return {.prestat = reply.prestat, .poststat = reply.poststat};
 }
+
+constexpr std::size_t sector_bytes = 512;
 
 /// Zeroes the rest of a short read. QEMU reads whole sectors and treats a short count as an error.
 std::int64_t fill_up(std::span<const iovec> into, std::size_t got) {
@@ -44,7 +47,9 @@ void call_back(glfs_fd_t* file, const Result<Completion>& outcome, glfs_io_cbk c
   std::int64_t count = outcome->bytes;
   if (!outcome->into.empty()) {
     const std::size_t got = scatter(outcome->data, outcome->into);
-    count = outcome->fills_up ? fill_up(outcome->into, got) : static_cast<std::int64_t>(got);
+    const bool ends_in_last_sector = size_of(outcome->into) - got < sector_bytes;
+    count = outcome->fills_up && ends_in_last_sector ? fill_up(outcome->into, got)
+                                                     : static_cast<std::int64_t>(got);
   }
   struct glfs_stat before, after;
   to_glfs_stat(outcome->prestat, &before);
@@ -129,17 +134,17 @@ constexpr std::int64_t here = -1;  // use and advance the file's own offset
 
 int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, glfs_io_cbk callback,
                void* data, bool may_fill_up = false) {
-  constexpr std::size_t sector_bytes = 512;
   const std::size_t size = size_of(into);
   const bool fills_up = may_fill_up && size > 0 && size % sector_bytes == 0;
   return start(file, callback, data,
                [into = std::move(into), offset, size, fills_up](
                    Request& request, const FdPtr& fd, glfs_fd& open) mutable -> Result<Completion> {
-                 const std::int64_t from = offset == here ? open.offset.load() : offset;
-                 TRY(Read::Reply reply,
-                     read_range(request, fd, static_cast<std::uint64_t>(from), size));
-                 if (offset == here)
-                   open.offset = from + static_cast<std::int64_t>(reply.data.size());
+                 std::atomic<std::int64_t> given = offset;
+                 OffsetUse use(offset == here ? open.offset : given, size);
+                 Result<Read::Reply> outcome =
+                     read_range(request, fd, static_cast<std::uint64_t>(use.start()), size);
+                 use.end_read(outcome ? outcome->data.size() : 0);
+                 TRY(Read::Reply reply, std::move(outcome));
                  return Completion{.poststat = reply.stat,
                                    .data = std::move(reply.data),
                                    .into = std::move(into),
@@ -147,15 +152,17 @@ int start_read(glfs_fd_t* file, std::vector<iovec> into, std::int64_t offset, gl
                });
 }
 
-int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset,
+int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset, int flags,
                 glfs_io_cbk callback, void* data) {
   return start(file, callback, data,
-               [payload = gather(from), offset](Request& request, const FdPtr& fd,
-                                                glfs_fd& open) -> Result<Completion> {
-                 const std::int64_t at = offset == here ? open.offset.load() : offset;
-                 TRY(const Written written,
-                     write_range(request, fd, static_cast<std::uint64_t>(at), payload));
-                 if (offset == here) open.offset = static_cast<std::int64_t>(written.end);
+               [payload = gather(from), offset, flags](Request& request, const FdPtr& fd,
+                                                       glfs_fd& open) -> Result<Completion> {
+                 std::atomic<std::int64_t> given = offset;
+                 OffsetUse use(offset == here ? open.offset : given, payload.size());
+                 Result<Written> outcome = write_range(
+                     request, fd, static_cast<std::uint64_t>(use.start()), payload, flags);
+                 use.end_write(outcome ? static_cast<std::int64_t>(outcome->end) : use.start());
+                 TRY(const Written written, std::move(outcome));
                  return Completion{.bytes = static_cast<std::int64_t>(written.bytes),
                                    .prestat = written.prestat,
                                    .poststat = written.poststat};
@@ -197,26 +204,26 @@ int glfs_preadv_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t o
   return start_read(fd, std::move(into), offset, fn, data, true);
 }
 
-int glfs_write_async(glfs_fd_t* fd, const void* buf, size_t count, int, glfs_io_cbk fn,
+int glfs_write_async(glfs_fd_t* fd, const void* buf, size_t count, int flags, glfs_io_cbk fn,
                      void* data) noexcept {
   const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = count};
-  return start_write(fd, {&one, 1}, here, fn, data);
+  return start_write(fd, {&one, 1}, here, flags, fn, data);
 }
-int glfs_writev_async(glfs_fd_t* fd, const struct iovec* iov, int count, int, glfs_io_cbk fn,
+int glfs_writev_async(glfs_fd_t* fd, const struct iovec* iov, int count, int flags, glfs_io_cbk fn,
                       void* data) noexcept {
-  return start_write(fd, copy_of(iov, count), here, fn, data);
+  return start_write(fd, copy_of(iov, count), here, flags, fn, data);
 }
-int glfs_pwrite_async(glfs_fd_t* fd, const void* buf, int count, off_t offset, int, glfs_io_cbk fn,
-                      void* data) noexcept {
+int glfs_pwrite_async(glfs_fd_t* fd, const void* buf, int count, off_t offset, int flags,
+                      glfs_io_cbk fn, void* data) noexcept {
   if (count < 0 || !is_range(offset, static_cast<std::size_t>(count))) return failed(EINVAL);
   const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = static_cast<std::size_t>(count)};
-  return start_write(fd, {&one, 1}, offset, fn, data);
+  return start_write(fd, {&one, 1}, offset, flags, fn, data);
 }
-int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t offset, int,
+int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t offset, int flags,
                        glfs_io_cbk fn, void* data) noexcept {
   const std::vector<iovec> from = copy_of(iov, count);
   if (!is_range(offset, size_of(from))) return failed(EINVAL);
-  return start_write(fd, from, offset, fn, data);
+  return start_write(fd, from, offset, flags, fn, data);
 }
 
 int glfs_fsync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {

@@ -5,6 +5,7 @@
 
 #include "client/libgfapi/calls/attributes.h"
 #include "client/libgfapi/calls/io.h"
+#include "client/libgfapi/calls/offset_use.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -31,12 +32,12 @@ ssize_t read_at(glfs_fd_t* file, std::span<const iovec> into, std::int64_t offse
 }
 
 /// `end`, unless null, receives the file offset that follows the written data.
-ssize_t write_at(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset,
+ssize_t write_at(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offset, int flags,
                  std::int64_t* end, struct glfs_stat* prestat, struct glfs_stat* poststat) {
   if (!fits(offset, size_of(from))) return failed(EINVAL);
   const Payload data = gather(from);
   const Result<Written> written = serve_file(file, [&](Request& request, const FdPtr& fd) {
-    return write_range(request, fd, static_cast<std::uint64_t>(offset), data);
+    return write_range(request, fd, static_cast<std::uint64_t>(offset), data, flags);
   });
   if (!written) return failed(written.error());
   to_glfs_stat(written->prestat, prestat);
@@ -48,18 +49,19 @@ ssize_t write_at(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offs
 ssize_t read_here(glfs_fd_t* given, std::span<const iovec> into) {
   const FileUse file(given);
   if (!file) return failed(EBADF);
-  const std::int64_t offset = file->offset;
-  const ssize_t got = read_at(given, into, offset, nullptr);
-  if (got > 0) file->offset = offset + got;
+  OffsetUse use(file->offset, size_of(into));
+  const ssize_t got = read_at(given, into, use.start(), nullptr);
+  use.end_read(got > 0 ? static_cast<std::size_t>(got) : 0);
   return got;
 }
 
-ssize_t write_here(glfs_fd_t* given, std::span<const iovec> from) {
+ssize_t write_here(glfs_fd_t* given, std::span<const iovec> from, int flags) {
   const FileUse file(given);
   if (!file) return failed(EBADF);
   std::int64_t end = 0;
-  const ssize_t put = write_at(given, from, file->offset, &end, nullptr, nullptr);
-  if (put > 0) file->offset = end;
+  OffsetUse use(file->offset, size_of(from));
+  const ssize_t put = write_at(given, from, use.start(), flags, &end, nullptr, nullptr);
+  use.end_write(put > 0 ? end : use.start());
   return put;
 }
 
@@ -145,21 +147,21 @@ ssize_t glfs_preadv(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, off_t of
   return read_at(fd, segments(iov, iovcnt), offset, nullptr);
 }
 
-ssize_t glfs_write(glfs_fd_t* fd, const void* buf, size_t count, int) noexcept {
+ssize_t glfs_write(glfs_fd_t* fd, const void* buf, size_t count, int flags) noexcept {
   const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = count};
-  return write_here(fd, {&one, 1});
+  return write_here(fd, {&one, 1}, flags);
 }
-ssize_t glfs_writev(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, int) noexcept {
-  return write_here(fd, segments(iov, iovcnt));
+ssize_t glfs_writev(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, int flags) noexcept {
+  return write_here(fd, segments(iov, iovcnt), flags);
 }
-ssize_t glfs_pwrite(glfs_fd_t* fd, const void* buf, size_t count, off_t offset, int,
+ssize_t glfs_pwrite(glfs_fd_t* fd, const void* buf, size_t count, off_t offset, int flags,
                     struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {
   const iovec one{.iov_base = const_cast<void*>(buf), .iov_len = count};
-  return write_at(fd, {&one, 1}, offset, nullptr, prestat, poststat);
+  return write_at(fd, {&one, 1}, offset, flags, nullptr, prestat, poststat);
 }
 ssize_t glfs_pwritev(glfs_fd_t* fd, const struct iovec* iov, int iovcnt, off_t offset,
-                     int) noexcept {
-  return write_at(fd, segments(iov, iovcnt), offset, nullptr, nullptr, nullptr);
+                     int flags) noexcept {
+  return write_at(fd, segments(iov, iovcnt), offset, flags, nullptr, nullptr, nullptr);
 }
 
 int glfs_fsync(glfs_fd_t* fd, struct glfs_stat* prestat, struct glfs_stat* poststat) noexcept {

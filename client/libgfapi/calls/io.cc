@@ -97,10 +97,7 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
       return request.send_as(own, read);
     });
     for (std::size_t i = 0; i < replies.size(); ++i) {
-      if (!replies[i]) {
-        if (whole.data.empty()) return std::unexpected(replies[i].error());
-        return whole;
-      }
+      if (!replies[i]) return std::unexpected(replies[i].error());
       whole.data.append(replies[i]->data);
       whole.stat = replies[i]->stat;
       if (replies[i]->data.size() < segments[i].size) return whole;
@@ -110,7 +107,7 @@ Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t 
 }
 
 Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t offset,
-                            const Payload& data) {
+                            const Payload& data, int flags) {
   if ((fd->flags() & O_ACCMODE) == O_RDONLY) return fail(Errno::badf);
   Written written{.end = offset};
   if (fd->flags() & O_APPEND) {
@@ -122,7 +119,10 @@ Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t off
     written.end = now.stat.size;
   }
   for (const IoBuf& buffer : data.buffers()) {
-    Write write{.fd = fd, .offset = written.end, .data = Payload(buffer)};
+    Write write{.fd = fd,
+                .offset = written.end,
+                .flag = static_cast<std::uint32_t>(flags & (O_SYNC | O_DSYNC)),
+                .data = Payload(buffer)};
     const Result<Write::Reply> reply = request.send(write);
     if (!reply && written.bytes == 0) return std::unexpected(reply.error());
     if (!reply) break;

@@ -8,7 +8,7 @@
 namespace ashlar::gfapi {
 
 /// read_range and write_range run on the lane and split the range into fops that bricks accept.
-/// `size` may be up to SSIZE_MAX, and a short count is legal. Both suspend.
+/// `size` may be up to SSIZE_MAX. A read is short only at the end of the file. Both suspend.
 Result<Read::Reply> read_range(Request& request, const FdPtr& fd, std::uint64_t offset,
                                std::size_t size);
 struct Written {
@@ -17,8 +17,9 @@ struct Written {
   std::uint64_t end = 0;
   Iatt prestat, poststat;
 };
+/// flags  O_SYNC or O_DSYNC make this write durable, as NFS-Ganesha expects of a stable write
 Result<Written> write_range(Request& request, const FdPtr& fd, std::uint64_t offset,
-                            const Payload& data);
+                            const Payload& data, int flags = 0);
 
 /// Copies the program's buffers into a payload. Runs on the program's thread.
 Payload gather(std::span<const iovec> from);

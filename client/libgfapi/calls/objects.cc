@@ -229,7 +229,7 @@ int glfs_h_replace(glfs_t* fs, glfs_object_t* olddir, const char* oldname, glfs_
 // --- Handles ------------------------------------------------------------------------------------
 
 int glfs_h_close(glfs_object_t* object) noexcept {
-  delete object;
+  delete_object(object);
   return 0;
 }
 glfs_object_t* glfs_object_copy(glfs_object_t* src) noexcept {
