@@ -12,6 +12,7 @@
 //           fop on a file without unwritten data: one slot lookup.
 #include <fcntl.h>
 
+#include <map>
 #include <optional>
 #include <unordered_set>
 
@@ -151,6 +152,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   void end_flush(WriteQueue& queue);
   void data_lost(Fd& fd, std::int32_t pid, const Error& error) override;
   Result<Void> take_loss(Fd& fd);
+  Result<Void> take_loss_for_sync(Fd& fd);
 
   /// Acknowledged data of a descriptor was discarded. Any descriptor of the file can cause that
   /// with an fsync or a close, and the writer must still get the error.
@@ -188,6 +190,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   std::unordered_set<WriteQueue*> queues_;
   Condition idle_;
   unwritten::Losses losses_;
+  std::map<Gfid, Error> unsynced_losses_;  ///< Of the files in `losses_`, until the next fsync.
 };
 
 void WriteBehind::use(const Options& options) {
@@ -256,6 +259,8 @@ Result<Void> WriteBehind::drain_before_unlock() {
 void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
   std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
   if (!loss || loss->has_failed_write) loss = Loss{error, pid, losses_.add(fd.gfid())};
+  std::erase_if(unsynced_losses_, [this](const auto& one) { return !losses_.contains(one.first); });
+  unsynced_losses_.insert_or_assign(fd.gfid(), error);
 }
 
 /// Returns the descriptor's unreported write error, if it has one, and clears it.
@@ -265,6 +270,15 @@ Result<Void> WriteBehind::take_loss(Fd& fd) {
   Error error = std::move(state->loss->error);
   state->loss.reset();
   return std::unexpected(std::move(error));
+}
+
+/// As take_loss(), but also returns once the unreported error of another descriptor of the file. An
+/// NFS server does not commit through the descriptor that it has written through.
+Result<Void> WriteBehind::take_loss_for_sync(Fd& fd) {
+  const auto lost = unsynced_losses_.extract(fd.gfid());
+  TRY_VOID(take_loss(fd));
+  if (lost && losses_.contains(fd.gfid())) return std::unexpected(lost.mapped());
+  return Void{};
 }
 
 // --- Quota --------------------------------------------------------------------------------------
@@ -349,7 +363,7 @@ Result<Fsync::Reply> WriteBehind::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
   WriteQueue* const queue = find_queue(fd->inode());
   if (!queue) {
-    TRY_VOID(take_loss(*fd));
+    TRY_VOID(take_loss_for_sync(*fd));
     return next(call, op);
   }
   queue->sync_began();
@@ -373,7 +387,7 @@ Result<Fsync::Reply> WriteBehind::sync(Call& call, Fsync op, WriteQueue& queue) 
   }
   Result<Void> written;
   if (!queue.empty()) written = options_.resync_after_fsync ? queue.wait_written() : queue.drain();
-  TRY_VOID(take_loss(*op.fd));
+  TRY_VOID(take_loss_for_sync(*op.fd));
   TRY_VOID(first);  // a write-back error is reported only once
   TRY_VOID(written);
   return next(call, op);

@@ -78,6 +78,7 @@ void WriteQueue::add(const Call& call, const Write& op) {
 /// append is usually a whole record, for which another client may be waiting.
 bool WriteQueue::should_linger(const Write& op) const {
   constexpr Nanos memory = std::chrono::seconds(1);
+  if (!policy_.trickles) return empty();
   return empty() && !is_append(op) && op.data.size() < short_write_bytes &&
          op.offset + op.data.size() > known_size_ &&
          outlet_.split_write_at > outlet_.queue_lane().now() - memory;
@@ -229,7 +230,7 @@ bool WriteQueue::may_follow(Chunks::const_iterator chunk) const {
 bool WriteQueue::is_held_back(Chunks::const_iterator chunk) const {
   constexpr std::uint64_t worthwhile_bytes = 128 << 10;
   if (urgent_waiters_ > 0 || std::next(chunk) != waiting_.end()) return false;
-  if (in_flight_.empty() && policy_.trickles && !chunk->lingers) return false;
+  if (in_flight_.empty() && !chunk->lingers) return false;
   return chunk->data.size() <
          std::min(policy_.aggregate_size, std::max(worthwhile_bytes, in_flight_bytes_));
 }

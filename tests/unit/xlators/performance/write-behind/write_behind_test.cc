@@ -369,6 +369,31 @@ TEST_F(WriteBehindTest, AppendsOfSeveralDescriptorsMergeAndEachLearnsOfALoss) {
   });
 }
 
+TEST_F(WriteBehindTest, ASyncThroughAnotherDescriptorReportsDiscardedData) {
+  with_file([&] {
+    const FdPtr locked(new Fd(inode(8), O_RDWR)), other(new Fd(inode(7), O_RDWR));
+    Call call;
+    failure = Errno::nospc;
+    ASSERT_TRUE(write(0, "lost"));
+    ASSERT_TRUE(
+        send(call, Lk{.fd = locked, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}}));
+    EXPECT_FALSE(send(call, Fsync{.fd = other}));
+    EXPECT_TRUE(send(call, Fsync{.fd = other}));
+    EXPECT_EQ(fsync(), Errno::nospc);
+  });
+}
+
+TEST_F(WriteBehindTest, WithoutTricklingAWriteIsHeldBackOnlyBriefly) {
+  with_file(
+      [&] {
+        ASSERT_TRUE(write(0, "data"));
+        this_fiber::sleep_for(1s);
+        EXPECT_EQ(content, "data");
+        EXPECT_EQ(fsync(), Errno::ok);
+      },
+      {{"trickling-writes", "off"}});
+}
+
 TEST_F(WriteBehindTest, AShortWriteGoesOn) {
   with_file([&] {
     short_write = 3;
