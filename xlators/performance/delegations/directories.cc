@@ -232,7 +232,9 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
     std::optional<Fetcher::Pages> listed;
     const auto ask = [&](bool is_write) { return request(id, gfid, limit, is_write, &listed); };
     const bool is_write = wants_write(gfid) && ask(true);
-    const bool is_granted = is_write || (cache_.by_id(id) && ask(false));
+    // If the lease has ended meanwhile, its renewal first drops the revoked directories. Otherwise
+    // this one would keep their objects in the cache.
+    const bool is_granted = (is_write || (cache_.by_id(id) && ask(false))) && leases_.use();
     directory = cache_.by_id(id);
     if (directory) directory->is_write = is_write;
     if (directory && is_granted) cache_.granted(*directory);

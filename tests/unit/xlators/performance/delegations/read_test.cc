@@ -379,5 +379,28 @@ TEST_F(ReadDelegationTest, TheCacheStaysWithinItsSize) {
   });
 }
 
+TEST_F(ReadDelegationTest, ALateGrantKeepsNothingOfARevokedDelegation) {
+  share("1", [&](App& holder, App& other) {
+    other.mkdir(other.name("e"));
+    const FdPtr directory = holder.send(Opendir{.loc = holder.at("e")}).fd;
+    EXPECT_EQ(holder.read("d/f"), "old");
+    const Loc file = holder.name("d/f");
+    this_fiber::sleep_for(5s);
+    holder.send(Lookup{.loc = file});  // renews the lease, so that no renewal precedes the request
+    network.limit_rate("b0@holder", 0);
+    Nursery listing;
+    listing.spawn([&] { holder.send(Readdirp{.fd = directory, .size = 4096}); });
+    this_fiber::sleep_for(5s);
+    other.overwrite("d/f", "new");
+    Loc from = other.name("d/f");
+    from.inode = other.at("d/f").inode;
+    other.send(Rename{.from = from, .to = other.name("e/f")});
+    this_fiber::sleep_for(2s);
+    network.limit_rate("b0@holder", std::nullopt);
+    listing.join();
+    EXPECT_EQ(holder.read("e/f"), "new");
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::delegation_test
