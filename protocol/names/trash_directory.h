@@ -17,4 +17,8 @@ inline constexpr KeyName restore_key{"ashlar.trash-restore"};
 /// arbiter needs the size to decide, as the other bricks do, whether the file is kept.
 inline constexpr KeyName file_key{"ashlar.trash-file"};
 
+/// In a TRUNCATE or FTRUNCATE: the brick's replica is stale, so it must not keep a copy. No blame
+/// would tell that copy from the others. The brick gets theirs by heal.
+inline constexpr KeyName stale_key{"ashlar.trash-stale"};
+
 }  // namespace ashlar::trash

@@ -276,3 +276,20 @@ def test_a_file_that_is_older_than_the_trash_is_copied_before_a_truncation(box):
     wait_for("the trash directory", (volume.brick / ".trashcan").is_dir)
     os.truncate(mount / "file", 0)
     assert [path.read_bytes() == DATA for path in (mount / ".trashcan").iterdir()] == [True]
+
+
+def test_a_stale_replica_keeps_no_copy_of_a_truncated_file(box):
+    node = box.node()
+    options = [("features.trash", "on"), ("cluster.self-heal-daemon", "off"), ("cluster.data-self-heal", "off")]
+    volume = create(node, "replica3", options)
+    mount = node.mount(node, volume.name)
+    (mount / "file").write_bytes(bytes(len(DATA)))
+    volume.kill_brick()
+    with open(mount / "file", "r+b") as file:
+        file.write(DATA)
+    volume.restart_brick()
+    volume.wait_for_bricks(mount, 3)
+    os.truncate(mount / "file", 0)
+    node.gluster("volume", "heal", volume.name, "enable")
+    wait_for("three good copies", lambda: [path.read_bytes() for brick in volume.bricks
+                                           for path in brick.glob(".trashcan/file_*")] == [DATA] * 3)

@@ -281,15 +281,16 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
     Read read{.fd = source, .offset = offset, .size = copy_step};
     TRY(Read::Reply part, next(own, read));
     if (part.data.empty()) break;
-    Write write{.fd = to, .offset = offset, .data = std::move(part.data)};
-    TRY_VOID(next(own, write));
+    Write write{.fd = to, .offset = offset, .data = part.data};
+    TRY(const Write::Reply put, next(own, write));
+    if (put.written < part.data.size()) return raise(Errno::nospc);
   }
   return Void{};
 }
 
 void Trash::before_truncate(const Call& call, const InodePtr& inode, std::uint64_t new_size,
                             const Dict& xdata) {
-  if (!concerns(call) || !inode) return;
+  if (!concerns(call) || !inode || xdata.contains(trash::stale_key)) return;
   if (const Result<Void> kept = keep_copy(call, inode, new_size, xdata); !kept)
     log_.warning("<gfid:{}> is truncated without a copy in the trash: {}", inode->gfid().text(),
                  describe(kept.error()));

@@ -373,7 +373,9 @@ class Transaction {
       if (op.xdata.contains(compound_keys::then_setattr)) return write_with_setattr(op, targets);
       return writes_.send(call_, op, targets, *refs_.front().held);
     } else if constexpr (std::same_as<F, Truncate>) {
-      return truncate_even_if_deleted(group_, targets, call_, op);
+      return truncate_even_if_deleted(group_, targets, good() - behind_, call_, op);
+    } else if constexpr (std::same_as<F, Ftruncate>) {
+      return send_truncation(group_, targets, good() - behind_, call_, op);
     } else {
       if constexpr (std::same_as<F, Rmdir>)
         for (const auto& ref : refs_)
