@@ -251,8 +251,11 @@ Result<Void> Backlog::make_name_equal(const Name& name, Item& item, Scope scope,
   if (effects.scope > scope) return done;
   add_object(name.parent, {}, origin);  // for its times and its sync
   // An earlier worker may have died after it created the object.
-  if (effects.wanted && (!origin.is_scanned || !effects.was_equal()))
+  if (effects.wanted && (!origin.is_scanned || !effects.was_equal())) {
     add_object(effects.wanted->gfid, {}, origin);
+    // The entries of a directory that comes from the trash have no records.
+    if (effects.wanted->is_dir()) add_directory(effects.wanted->gfid, origin);
+  }
   if (effects.has_displaced) ++displaced;
   // A lookup can miss a name while its directory is being renamed, so the next round looks again.
   if (effects.has_displaced && !effects.wanted) add_name(name, origin);
@@ -310,9 +313,10 @@ std::set<std::uint64_t> Backlog::open_rounds() const {
 }
 
 bool Backlog::has_new_items() const {
-  return std::ranges::any_of(dirty_names_, [](const auto& entry) {
+  const auto is_new = [](const auto& entry) {
     return entry.second.has_news && !entry.second.is_stuck();
-  });
+  };
+  return std::ranges::any_of(dirty_names_, is_new) || std::ranges::any_of(directories_, is_new);
 }
 
 Backlog::Summary Backlog::summary() const {

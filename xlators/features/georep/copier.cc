@@ -56,7 +56,7 @@ bool exceeds_limit(const Error& error) {
 }
 
 Result<Copied> Copier::copy(const Source& source, const Iatt& target, Ranges ranges,
-                            const BeforeWrite& before_write) {
+                            const BeforeWrite& before_write, bool was_interrupted) {
   const Iatt& stat = source.stat;
   if (stat.type() != target.type())
     return fail(Errno::inval, "georep",
@@ -68,7 +68,8 @@ Result<Copied> Copier::copy(const Source& source, const Iatt& target, Ranges ran
     const Files files{.source = source.file,
                       .target = secondary_.fd(target, O_RDWR),
                       .target_bytes = std::min(target.size, stat.size),
-                      .before_write = before_write};
+                      .before_write = before_write,
+                      .was_interrupted = was_interrupted};
     TRY_VOID(copy_data(files, stat, target, ranges));
   }
   using namespace setattr_valid;
@@ -118,9 +119,9 @@ Result<bool> Copier::copy_window(const Files& files, std::uint64_t offset, std::
   TRY(const std::string data, primary_.read(files.source, offset, size));
   std::string digests;
   if (offset < files.target_bytes) {
-    TRY(const Rchecksum::Reply reply,
-        secondary_.send(Rchecksum{
-            .fd = files.target, .offset = offset, .len = static_cast<std::uint32_t>(size)}));
+    Rchecksum ask{.fd = files.target, .offset = offset, .len = static_cast<std::uint32_t>(size)};
+    if (files.was_interrupted) ask.xdata.set_int(rewrite_key, 1);
+    TRY(const Rchecksum::Reply reply, secondary_.send(std::move(ask)));
     const auto found = reply.xdata.get_bytes(keys::digests);
     if (!found) return fail(Errno::proto, "georep", "the receiver has sent no digests");
     digests = *found;

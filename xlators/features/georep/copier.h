@@ -27,8 +27,9 @@ class Copier {
   /// object. Suspends.
   /// source, target  the object on both sites, as it was after the changes in `ranges`
   /// before_write    is called before each change of the data or the size
+  /// was_interrupted an earlier copy may have ended within a write
   Result<Copied> copy(const Source& source, const Iatt& target, Ranges ranges,
-                      const BeforeWrite& before_write);
+                      const BeforeWrite& before_write, bool was_interrupted);
 
   std::uint64_t bytes_sent() const { return bytes_sent_; }
 
@@ -37,6 +38,7 @@ class Copier {
     FdPtr source, target;
     std::uint64_t target_bytes = 0;
     const BeforeWrite& before_write;
+    bool was_interrupted = false;
   };
   Result<Void> copy_data(const Files& files, const Iatt& source, const Iatt& target,
                          const Ranges& ranges);

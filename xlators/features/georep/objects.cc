@@ -70,11 +70,11 @@ Result<Copied> Objects::make_equal(Request request) {
         shards::number_in(xattrs, shards::size_xattr))
       TRY_VOID(complete_shards(gfid, shards::last_block(present.values), last));
   }
-  if (!looks_equal(*stat, *target)) {
+  if (!looks_equal(source->stat, *target)) {
     const auto& ends = request.ranges.ends();
-    const bool is_whole = ends.contains(0) && ends.at(0) >= stat->size;
+    const bool is_whole = ends.contains(0) && ends.at(0) >= source->stat.size;
     if (stat->is_regular() && !is_whole) doubtful_.insert(gfid);
-  } else if (std::max(stat->ctime.sec, target->ctime.sec) < request.unchanged_before_s) {
+  } else if (std::max(source->stat.ctime.sec, target->ctime.sec) < request.unchanged_before_s) {
     request.ranges = {};
   }
   return copy(*source, *target, std::move(request.ranges));
@@ -106,7 +106,9 @@ Result<Copied> Objects::copy(const Source& source, const Iatt& target, Ranges ra
     has_written = true;
     return names_.is_incomplete(flag.object) ? Void{} : flags_.set(flag);
   };
-  TRY(Copied copied, copier_.copy(source, target, std::move(ranges), before_write));
+  const bool was_interrupted = names_.is_incomplete(flag.object) || flags_.all().contains(flag);
+  TRY(Copied copied,
+      copier_.copy(source, target, std::move(ranges), before_write, was_interrupted));
   // Other shards of the same file may still be old. The end of the round clears those flags.
   if (has_written && !is_sharded_) TRY_VOID(flags_.clear(flag));
   return copied;

@@ -134,13 +134,25 @@ class Receiver final : public EveryFopXlator<Receiver> {
     return reply;
   }
 
+  Result<Void> rewrite(const FdPtr& file, std::uint64_t offset, std::string_view chunk) {
+    if (is_zeros(chunk)) {
+      const auto punched = site_.send(Discard{.fd = file, .offset = offset, .size = chunk.size()});
+      if (punched) return Void{};
+      if (punched.error() != Errno::opnotsupp) return std::unexpected(punched.error());
+    }
+    return site_.write(file, offset, chunk);
+  }
+
   /// The bricks of a dispersed or striped volume cannot compute the digests.
   Result<Rchecksum::Reply> serve(Call&, Rchecksum& op) {
     if (op.len > window_bytes) return raise(Errno::inval);
     TRY(const std::string data, site_.read(op.fd, op.offset, op.len));
     std::string digests;
-    for (std::size_t at = 0; at < data.size(); at += chunk_bytes)
-      digests += digest_of(std::string_view(data).substr(at, chunk_bytes));
+    for (std::size_t at = 0; at < data.size(); at += chunk_bytes) {
+      const std::string_view chunk = std::string_view(data).substr(at, chunk_bytes);
+      digests += digest_of(chunk);
+      if (op.xdata.contains(rewrite_key)) TRY_VOID(rewrite(op.fd, op.offset + at, chunk));
+    }
     Rchecksum::Reply reply;
     reply.xdata.set_bytes(keys::digests, std::move(digests));
     return reply;

@@ -8,6 +8,7 @@
 #include <climits>
 #include <utility>
 
+#include "protocol/cluster/await_changes_key.h"
 #include "protocol/names/internal_xattrs.h"
 #include "xlators/features/georep/shards.h"
 
@@ -24,6 +25,11 @@ Result<Source> read_source(Site& primary, const Iatt& stat) {
   if (stat.is_regular()) {
     TRY(Open::Reply opened, primary.send(Open{.loc = loc, .flags = O_RDONLY}));
     source.file = std::move(opened.fd);
+    // One replica can journal a write that the replica which serves the reads does not have yet.
+    Fstat settled{.fd = source.file};
+    settled.xdata.set_int(cluster::await_changes_key, 1);
+    TRY(const Fstat::Reply now, primary.send(std::move(settled)));
+    source.stat = now.stat;
     // A stale replica answers a lookup with its own size, but refuses a read.
     TRY_VOID(primary.read(source.file, 0, 1));
   } else if (stat.is_link()) {
