@@ -107,3 +107,12 @@ def test_committed_files_can_be_made_permanent(box):
     retain_until(path, path.stat().st_mtime)
     expect_errno(errno.EROFS, os.unlink, path)
     assert path.read_bytes() == b""
+
+
+def test_a_file_that_mknod_has_created_is_retained(box):
+    _, mount = box.mounted_volume(volume_options=[FILE_LEVEL])
+    path = mount / "file"
+    os.mknod(path, 0o100644)
+    path.write_text("text")
+    path.chmod(0o444)
+    expect_errno(errno.EROFS, os.unlink, path)

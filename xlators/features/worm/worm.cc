@@ -102,6 +102,11 @@ class Worm final : public EveryFopXlator<Worm> {
         [this](const Gfid& gfid) { notify_parents(CacheInvalidation{.gfid = gfid}); });
     const Loc target = Loc::of(InodePtr(target_inode(op)));
     if (!target.inode) return next(call, op);  // malformed; the brick rejects it
+    // The kernel's NFS server creates files with mknod. So does distribute, for linkto files.
+    if constexpr (AnyOf<F, Mknod>)
+      if (S_ISREG(op.mode) && op.mode != (S_IFREG | S_ISVTX) &&
+          !op.xdata.contains(keys::internal_fop))
+        retention.mark_new(call, op.xdata);
     if constexpr (AnyOf<F, Create>) {
       return create_retained(retention, call, op);
     } else if constexpr (AnyOf<F, Setattr, Fsetattr>) {
