@@ -302,6 +302,11 @@ Result<int> purge(const Request& request, const Place& place, const Contents& co
 }
 
 Result<int> run(const Request& request) {
+  // locate() follows the link, although the user may mean what was deleted under its name.
+  if (std::error_code absent;
+      request.command == "purge" && std::filesystem::is_symlink(request.path, absent))
+    return fail(Errno::inval, {},
+                "it is a symbolic link; name its target, or rename the link first");
   TRY(const Place place, locate(request.path));
   const auto nothing = [&]() -> Result<int> {
     if (request.command == "list") return 0;

@@ -316,3 +316,14 @@ def test_a_bin_that_a_crash_left_without_a_gfid_is_adopted(box):
     expected = make_thesis(mount, 1)
     remove(mount)
     restore_thesis(mount, expected)
+
+
+def test_purge_does_not_follow_a_symbolic_link(box):
+    _, mount = with_bin(box)
+    (mount / "store").mkdir()
+    for name in ("store/precious", "data"):
+        (mount / name).write_text("text")
+        (mount / name).unlink()
+    (mount / "data").symlink_to("store")
+    assert "symbolic link" in recycle(mount, "purge", "--yes", mount / "data", check=False).stderr
+    assert "/store/precious" in listed(mount)
