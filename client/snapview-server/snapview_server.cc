@@ -48,9 +48,7 @@ struct OpenNode final : Slot {
     if (node.snapshot) node.snapshot->files.erase(this);
   }
   const Node node;
-  /// The snapshot's offset after each entry, because a client cannot pack an offset twice.
-  std::vector<std::uint64_t> offsets = {0};
-  std::vector<DirEntry> entries;  ///< Of a virtual directory.
+  std::vector<DirEntry> entries;  ///< Of a directory, once it has been read.
 };
 
 Gfid combined(Gfid gfid, const Gfid& mask) {
@@ -164,6 +162,7 @@ class SnapviewServer final : public EveryFopXlator<SnapviewServer> {
   Iatt virtual_directory(const Gfid& parent);
   Result<Lookup::Reply> look_up(const Call& call, const Node& node, const std::string& name,
                                 const Dict& xdata);
+  Result<std::vector<DirEntry>> list_by_name(Call& call, OpenNode& directory, const Dict& xdata);
   std::vector<DirEntry> list_snapshots(const Call& call, const Gfid& parent);
   template <class F>
   Result<typename F::Reply> send(const Call& caller, const Node& node, F op,
@@ -364,33 +363,42 @@ std::vector<DirEntry> SnapviewServer::list_snapshots(const Call& call, const Gfi
 Result<Readdirp::Reply> SnapviewServer::fop(Call& call, Readdirp& op) {
   OpenNode* file = op.fd ? op.fd->slots().get<OpenNode>(index()) : nullptr;
   if (file == nullptr) return raise(Errno::badf);
-  if (!file->node.snapshot) {
-    constexpr std::size_t entry_bytes_max = 512;
-    if (op.offset == 0 || file->entries.empty())
-      file->entries = list_snapshots(call, file->node.real);
-    const std::size_t first = std::min<std::size_t>(op.offset, file->entries.size());
-    const std::size_t count =
-        std::min(std::max<std::size_t>(op.size / entry_bytes_max, 1), file->entries.size() - first);
-    const auto begin = file->entries.begin() + static_cast<std::ptrdiff_t>(first);
-    return Readdirp::Reply{.entries = {begin, begin + static_cast<std::ptrdiff_t>(count)},
-                           .at_end = first + count == file->entries.size()};
+  if (!file->node.snapshot && (op.offset == 0 || file->entries.empty())) {
+    file->entries = list_snapshots(call, file->node.real);
+  } else if (file->entries.empty()) {
+    TRY(file->entries, list_by_name(call, *file, op.xdata));
   }
-  // A directory that was opened again after a reconnect is read up to the offset.
+  constexpr std::size_t entry_bytes_max = 512;
+  const std::size_t first = std::min<std::size_t>(op.offset, file->entries.size());
+  const std::size_t count =
+      std::min(std::max<std::size_t>(op.size / entry_bytes_max, 1), file->entries.size() - first);
+  const auto begin = file->entries.begin() + static_cast<std::ptrdiff_t>(first);
+  return Readdirp::Reply{.entries = {begin, begin + static_cast<std::ptrdiff_t>(count)},
+                         .at_end = first + count == file->entries.size()};
+}
+
+/// Reads a whole directory of a snapshot. Replicas list in different orders, so only a position in
+/// the sorted listing stays valid when a client continues on another daemon. Suspends.
+Result<std::vector<DirEntry>> SnapviewServer::list_by_name(Call& call, OpenNode& directory,
+                                                           const Dict& xdata) {
+  constexpr std::uint32_t page_bytes = 128 << 10;
+  std::vector<DirEntry> entries;
   for (;;) {
-    const std::uint64_t first = std::min<std::uint64_t>(op.offset, file->offsets.size() - 1);
-    Readdirp inner{
-        .offset = file->offsets[first], .size = op.size, .xdata = acl_requests(op.xdata)};
-    TRY(Readdirp::Reply reply, send(call, file->node, std::move(inner), file));
-    std::uint64_t position = first;
-    for (DirEntry& entry : reply.entries) {
-      if (++position == file->offsets.size()) file->offsets.push_back(entry.d_off);
-      entry.d_off = position;
-      entry.d_ino ^= file->node.mask.ino();
-      if (entry.name == "." || entry.name == "..") entry.stat = {};
-      show(entry.stat, file->node);
-    }
-    if (first == op.offset || reply.entries.empty()) return reply;
+    Readdirp page{.offset = entries.empty() ? 0 : entries.back().d_off,
+                  .size = page_bytes,
+                  .xdata = acl_requests(xdata)};
+    TRY(Readdirp::Reply reply, send(call, directory.node, std::move(page), &directory));
+    if (reply.entries.empty()) break;
+    std::ranges::move(reply.entries, std::back_inserter(entries));
   }
+  std::ranges::sort(entries, {}, &DirEntry::name);
+  for (std::uint64_t position = 0; DirEntry & entry : entries) {
+    entry.d_off = ++position;
+    entry.d_ino ^= directory.node.mask.ino();
+    if (entry.name == "." || entry.name == "..") entry.stat = {};
+    show(entry.stat, directory.node);
+  }
+  return entries;
 }
 
 }  // namespace ashlar::snapview

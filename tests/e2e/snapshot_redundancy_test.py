@@ -249,3 +249,21 @@ def test_a_pool_without_the_node_that_a_client_has_mounted_from(box):
     wait_for("the heal", is_refilled, timeout_s=120, poll_s=0.5)
     assert_same(expected, manifest(mount.path))
     assert (volume.brick / "tree/large").read_bytes() == large and not (volume.brick / "tree/newer").exists()
+
+
+@timeout(200)
+def test_a_listing_in_a_snapshot_continues_on_another_node(box):
+    nodes = make_pool(box, 3)
+    volume = PoolVolume.across(nodes, "replica", "3", kind="ext4")  # each disk lists in another order
+    volume.set(*USS[0])
+    mount = box.node(glusterd=False).mount(nodes[0], volume.name)
+    names = [f"{number:0200}" for number in range(1000)]
+    for name in names:
+        (mount / name).touch()
+    take(volume, "before", activate=True)
+    wait_for(".snaps", (mount / ".snaps/before").exists)
+    with os.scandir(mount / ".snaps/before") as listing:
+        seen = [next(listing).name]
+        kill_host(nodes[0])
+        seen += [entry.name for entry in listing]
+    assert sorted(seen) == names
