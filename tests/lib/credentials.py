@@ -21,12 +21,12 @@ def grants(volume):
     return json.loads(volume.node.gluster("volume", "grants", volume.name, "--json").stdout)["volGrants"]["grant"]
 
 
-def install(node, credential, name):
+def install(node, credential, name, owner=0):
     """Copies a credential to NAME.pem in the default directory. The node gets an /etc of its own for that."""
     if os.stat(node.file("/etc")).st_dev == os.stat("/etc").st_dev:
         upper, work = (node.sandbox.local(f"{node.name}-etc.{part}") for part in ("upper", "work"))
         node.run(["mount", "-t", "overlay", "-o", f"lowerdir=/etc,upperdir={upper},workdir={work}", "overlay", "/etc"])
-    node.run(["install", "-D", "-m", "600", credential, f"{DIRECTORY}/{name}.pem"])
+    node.run(["install", "-D", "-m", "600", "-o", str(owner), credential, f"{DIRECTORY}/{name}.pem"])
 
 
 def mount_with(client, volume, credential, *options, server=None):

@@ -126,7 +126,7 @@ class Quota(Feature):
 class SecuredPool(Feature):
     def switch_on(self, site):
         site.node.gluster("pool", "secure")
-        install(site.client, authorize(site.volume, "client"), site.volume.name)
+        install(site.client, authorize(site.volume, "client"), site.volume.name, workload.ANNA)  # she uses libgfapi
 
     def prove(self, site):
         assert "credential is missing" in refusal(site.mount, site.box.node(glusterd=False))
