@@ -150,12 +150,26 @@ static void a_duplicate_has_its_own_offset(void **state) {
   assert_ok(glfs_close(other));
 }
 
+static void changes_of_ranges_follow_the_open_flags(void **state) {
+  glfs_t *fs = *state;
+  make_file(fs, "kept", "data");
+  glfs_fd_t *path = glfs_open(fs, "kept", O_PATH), *log = glfs_open(fs, "kept", O_RDWR | O_APPEND);
+  assert_errno(EBADF, glfs_ftruncate(path, 0, NULL, NULL));
+  assert_errno(EBADF, glfs_discard(path, 0, 4));
+  const int is_zeroed = glfs_zerofill(log, 2, 2) == 0; /* not every file system can do it */
+  assert_string_equal(text_of(fs, "kept"), is_zeroed ? "da" : "data");
+  assert_int_equal(glfs_lseek(log, 0, SEEK_END), 4);
+  assert_ok(glfs_close(path));
+  assert_ok(glfs_close(log));
+}
+
 int data_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(what_is_written_is_read), cmocka_unit_test(large_data_comes_back_whole),
       cmocka_unit_test(opening_follows_open2),   cmocka_unit_test(appends_go_to_the_end),
       cmocka_unit_test(sizes_change),            cmocka_unit_test(holes_are_found),
       cmocka_unit_test(ranges_are_copied),       cmocka_unit_test(a_duplicate_has_its_own_offset),
+      cmocka_unit_test(changes_of_ranges_follow_the_open_flags),
   };
   return cmocka_run_group_tests_name("data", tests, group_begins, group_ends);
 }

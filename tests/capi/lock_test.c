@@ -19,6 +19,7 @@ static void instances_exclude_each_other(void **state) {
   glfs_fd_t *b = glfs_open(other, "l", O_RDWR);
   assert_ok(lock(a, F_SETLK, F_WRLCK, 0, 10));
   assert_ok(lock(same, F_SETLK, F_WRLCK, 0, 10));
+  assert_ok(glfs_close(glfs_open(fs, "l", O_PATH)));
   assert_errno(EAGAIN, lock(b, F_SETLK, F_RDLCK, 9, 1));
   assert_ok(lock(b, F_SETLK, F_WRLCK, 10, 0));
   assert_ok(glfs_posix_lock(b, F_GETLK, &range));

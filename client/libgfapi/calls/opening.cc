@@ -117,7 +117,8 @@ Result<Void> flush(Request& request, const glfs_fd& file) {
   const LkOwner owner = request.call().lk_owner;
   const front::LockRecords* locks = request.volume().locks_of(fd->gfid());
   const bool has_locks = locks && locks->has_owner(owner);
-  if (file.is_dir || ((file.flags & O_ACCMODE) == O_RDONLY && !has_locks)) return Void{};
+  if (file.is_dir || (file.flags & O_PATH) || ((file.flags & O_ACCMODE) == O_RDONLY && !has_locks))
+    return Void{};
   Flush op{.fd = fd};
   const Result<Flush::Reply> flushed = request.send(op);
   request.volume().drop_locks(fd->gfid(), owner);

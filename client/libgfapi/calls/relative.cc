@@ -206,7 +206,7 @@ int glfs_renameat(glfs_fd_t* olddir, const char* oldpath, glfs_fd_t* newdir,
       });
 }
 
-// The RENAME fop has no flags, so RENAME_NOREPLACE and RENAME_EXCHANGE could not be atomic.
+// The RENAME fop has no flags. For a file, glfs_h_replace does what RENAME_NOREPLACE would.
 int glfs_renameat2(glfs_fd_t* olddir, const char* oldpath, glfs_fd_t* newdir, const char* newpath,
                    int flags) noexcept {
   return flags == 0 ? glfs_renameat(olddir, oldpath, newdir, newpath) : failed(EINVAL);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/libgfapi/request/request.h"
+#include "protocol/fops/gone.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -89,8 +90,23 @@ class Request::Walk {
     return Void{};
   }
 
+  /// The trail of the working directory is as old as the last chdir, and may have been renamed.
+  Result<Void> follow_rename() {
+    const Gfid here = trail_.back().gfid,
+               parent = trail_.size() > 1 ? trail_[trail_.size() - 2].gfid : base_;
+    Lookup look{.loc = Loc::of(request_.inode(parent, S_IFDIR), trail_.back().name)};
+    const Result<Lookup::Reply> found = request_.send(look);
+    if (found ? found->stat.gfid == here : found.error() == Errno::acces) return Void{};
+    Result<Trail> now = request_.trail_of(here);
+    if (is_gone(now)) return Void{};  // a removed directory keeps its parent
+    TRY(trail_, std::move(now));
+    base_ = Gfid::root();
+    return Void{};
+  }
+
   /// The root is its own parent.
   Result<Void> go_up() {
+    if (!trail_.empty()) TRY_VOID(follow_rename());
     if (trail_.empty() && !base_.is_root()) {
       TRY(trail_, request_.trail_of(base_));
       base_ = Gfid::root();

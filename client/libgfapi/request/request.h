@@ -1,6 +1,8 @@
 // One libgfapi call while it runs on the lane: its credentials, its graph and path resolution.
 #pragma once
 
+#include <fcntl.h>
+
 #include <optional>
 #include <string_view>
 
@@ -42,6 +44,12 @@ class Request {
   }
   template <class F>
   Result<typename F::Reply> send_as(Call& call, F& op) {
+    // No brick checks this for a shard, or for the anonymous fd of O_PATH.
+    if constexpr (AnyOf<F, Ftruncate, Fallocate, Discard, Zerofill>)
+      if (const int flags = op.fd->flags(); (flags & O_ACCMODE) == O_RDONLY || (flags & O_PATH))
+        return fail(std::same_as<F, Ftruncate> && !(flags & O_PATH) ? Errno::inval : Errno::badf);
+    if constexpr (std::same_as<F, CopyFileRange>)
+      if ((op.from->flags() | op.to->flags()) & O_PATH) return fail(Errno::badf);
     if (lease_id_)
       op.xdata.set_bytes(lease_id_key, std::string(lease_id_->begin(), lease_id_->end()));
     TRY_VOID(volume_.setid_files.before(graph().top(), call, op));

@@ -105,7 +105,9 @@ Result<Zerofill::Reply> Posix::serve(Call& call, Zerofill& op) {
   Target target(*this, op.fd);
   return change_allocation(*brick_, call, op, target, [&]() -> Errno {
     const Errno outcome = target.data().allocate(FALLOC_FL_ZERO_RANGE, op.offset, op.size);
-    return outcome == Errno::opnotsupp ? target.data().write_zeros(op.offset, op.size) : outcome;
+    // Linux would append the zeros to a file that is open with O_APPEND.
+    if (outcome != Errno::opnotsupp || (target.open_flags() & O_APPEND) != 0) return outcome;
+    return target.data().write_zeros(op.offset, op.size);
   });
 }
 
