@@ -31,7 +31,8 @@ def only_appends_go_to_the_end(box, kind):
         wait_for("the graph switch", lambda: "switched to graph" in here.log())
         fcntl.fcntl(file, fcntl.F_SETFL, 0)
         os.pwrite(file.fileno(), b"P", 1)
-    assert (there / "file").read_bytes() == b"MP" + b"a" * 8190 + b"end"
+        assert os.copy_file_range(file.fileno(), file.fileno(), 1, 0, 2) == 1
+    assert (there / "file").read_bytes() == b"MPM" + b"a" * 8189 + b"end"
 
 
 @for_kinds(*KINDS)
@@ -57,7 +58,7 @@ def of_two_clients_that_move_a_file_only_one_succeeds(box, kind):
     _, *mounts = two_mounts(box, kind)
     for number in range(30):
         (mounts[0] / f"job{number}").write_text("work")
-        movers = [subprocess.Popen(["mv", mount / f"job{number}", mount / f"taken{number}.{index}"], stderr=subprocess.DEVNULL)
+        movers = [subprocess.Popen(["mv", mount / f"job{number}", mount / f"taken{number}.{index}"])
                   for index, mount in enumerate(mounts)]
         assert sorted(mover.wait() for mover in movers) == [0, 1]
     assert len(os.listdir(mounts[0].path)) == 30
@@ -75,3 +76,23 @@ def test_an_open_restores_the_size_after_a_short_read(box):
     with tempfile.TemporaryFile() as copy:
         assert os.sendfile(copy.fileno(), source, 0, size) == size
     os.close(source)
+
+
+def test_the_creator_of_a_worm_file_can_set_the_append_flag(box):
+    _, mount = box.mounted_volume(volume_options=[("features.worm", "on")])
+    with open(mount / "log", "wb", buffering=0) as file:
+        fcntl.fcntl(file, fcntl.F_SETFL, os.O_APPEND)
+        file.write(b"text")
+    assert (mount / "log").read_bytes() == b"text"
+
+
+def test_dirty_pages_are_not_a_hole(box):
+    _, mount = box.mounted_volume()
+    half = 1 << 20
+    with open(mount / "file", "w+b", buffering=0) as file:
+        file.truncate(2 * half)
+        with mmap.mmap(file.fileno(), 0) as mapping:
+            mapping[half] = 1
+            assert 0 < os.lseek(file.fileno(), 0, os.SEEK_DATA) <= half
+            mapping[0] = 1
+            assert 0 < os.lseek(file.fileno(), 0, os.SEEK_HOLE) < half

@@ -48,12 +48,17 @@ std::uint64_t MappedWrites::begin_request(std::uint64_t id, const Flock& lock) {
   if (node->has_lock_delegation) {
     node->awaits_write_back = true;
   } else if (may_have_dirty_pages(*node)) {
-    ++under_way_;
-    bridge_.invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
-    --under_way_;
-    ended_.notify_all();
+    write_back(id, 0, 0);
   }
   return returns_;
+}
+
+void MappedWrites::write_back(std::uint64_t id, std::uint64_t offset, std::uint64_t bytes) {
+  ++under_way_;
+  bridge_.invalidator_.at_once(
+      {{.node = id, .what = Invalidator::What::data, .offset = offset, .bytes = bytes}});
+  --under_way_;
+  ended_.notify_all();
 }
 
 bool MappedWrites::may_have_dirty_pages(const Node& node) const {

@@ -32,9 +32,11 @@ class MappedWrites {
   void complete(Nanos deadline, Nanos deferred_deadline);
   /// Whether complete() may be waiting for this request of the kernel, which must not be held back.
   bool may_wait_for(std::string_view request) const;
+  bool may_have_dirty_pages(const Node& node) const;
+  /// Makes the kernel write and drop the pages of a range; 0 bytes mean to the end. Suspends.
+  void write_back(std::uint64_t id, std::uint64_t offset, std::uint64_t bytes);
 
  private:
-  bool may_have_dirty_pages(const Node& node) const;
   void start_deferred(Node& node);
 
   Bridge& bridge_;

@@ -250,6 +250,8 @@ Result<Iatt> rename_to_free_name(Request& request, Loc from, Loc to) {
     TRY(const std::optional<Iatt> taken, object_at(request, to));
     if (taken) return fail(Errno::exist);
   } else {
+    // With the inode, protocol/client can find the outcome after a lost reply.
+    op.from.inode = request.graph().inodes().intern(source->gfid, source->type());
     op.xdata.set_gfid(replace_condition::key, Gfid::null());
   }
   const Result<Rename::Reply> reply = request.send(op);

@@ -118,7 +118,7 @@ Result<Write::Reply> write_directly(Request& request, fuse_ino_t id, Write& op, 
 
 /// Translators and bricks append if the fd was opened with O_APPEND. But fcntl can change that
 /// flag, and the pages of a mapping are never appended. Such a write gets a second fd.
-/// Suspends; cost 0 for other writes, 2 round trips to open the fd, and 1 if the handle has locks
+/// Suspends; cost 0 for other writes, and 2 round trips to open the fd
 Result<Void> match_append_flag(Request& request, const fuse_file_info& info, Write& op) {
   const int wanted =
       info.writepage ? 0 : flags_for_bricks(request.options(), info.flags) & O_APPEND;
@@ -126,18 +126,22 @@ Result<Void> match_append_flag(Request& request, const fuse_file_info& info, Wri
   if ((first->flags() & O_APPEND) == wanted) return Void{};
   Bridge& bridge = request.bridge();
   Handle& handle = *bridge.find_handle(info.fh);  // the kernel releases it only after its writes
-  // This fails if the first fd has lost a lock.
-  if (!bridge.locks_of(handle).empty()) TRY_VOID(front::read_lockinfo(request.graph(), first));
   Result<FdPtr> other = handle.fd == first ? handle.other_fd : FdPtr();
   if (!*other)
     other = front::open_again(
         request.graph(), FdPtr(new Fd(first->inode(), first->flags() ^ O_APPEND, first->pid())));
-  // Older bricks cannot open a deleted file again. The kernel has put its end into the offset.
-  if (wanted != 0 && is_gone(other)) return Void{};
+  // WORM permits no second writer, and older bricks cannot open a deleted file again. The kernel
+  // has put the end of the file into the offset.
+  if (wanted != 0 && !other && (is_gone(other) || other.error() == Errno::rofs)) return Void{};
   TRY(op.fd, std::move(other));
   if (handle.fd == first && !bridge.switching_) handle.other_fd = op.fd;
   // Close and fsync use the first fd, so this write must not be buffered.
   op.xdata.set_uint(keys::write_update_atomic, 1);
+  if (bridge.locks_of(handle).empty()) return Void{};
+  // The locks belong to the first fd. After this check, no new connection may carry the write.
+  Lk probe = lock_probe(first);
+  TRY_VOID(request.send(probe));
+  request.call().locks_since = bridge.lane_.now();
   return Void{};
 }
 

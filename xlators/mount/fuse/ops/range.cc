@@ -53,16 +53,52 @@ Result<Void> fallocate(Request& request, fuse_ino_t id, int mode, off_t offset, 
   return Void{};
 }
 
+Result<std::uint64_t> seek_on_bricks(Request& request, const FdPtr& fd, std::uint64_t offset,
+                                     SeekWhat what) {
+  Seek op{.fd = fd, .offset = offset, .what = what};
+  TRY(const Seek::Reply reply, request.send(op));
+  return reply.offset;
+}
+
+/// The kernel does not write its dirty pages before a seek, so a hole on the bricks may have data.
+/// cost  1 round trip; 2 if `offset` is in a hole
+Result<std::uint64_t> find_data(Request& request, fuse_ino_t id, const FdPtr& fd,
+                                std::uint64_t offset) {
+  Result<std::uint64_t> found = seek_on_bricks(request, fd, offset, SeekWhat::data);
+  if (found ? *found == offset : found.error() != Errno::nxio) return found;
+  request.bridge().mapped_writes_.write_back(id, offset, found ? *found - offset : 0);
+  return seek_on_bricks(request, fd, offset, SeekWhat::data);
+}
+
+/// As find_data(). cost  3 round trips for each hole on the bricks, up to the first real one
+Result<std::uint64_t> find_hole(Request& request, fuse_ino_t id, const FdPtr& fd,
+                                std::uint64_t offset) {
+  Result<std::uint64_t> hole = seek_on_bricks(request, fd, offset, SeekWhat::hole);
+  while (hole || hole.error() == Errno::nxio) {
+    offset = hole.value_or(offset);
+    Result<std::uint64_t> data = find_data(request, id, fd, offset);
+    if (!data && data.error() != Errno::nxio) return data;
+    if (data != offset) break;
+    hole = seek_on_bricks(request, fd, offset, SeekWhat::hole);
+    if (hole.value_or(offset) == offset) break;
+  }
+  return hole;
+}
+
 Result<Void> lseek(Request& request, fuse_ino_t id, off_t offset, int whence,
                    fuse_file_info* info) {
   if (whence != SEEK_DATA && whence != SEEK_HOLE) return fail(Errno::inval);
   if (offset < 0) return fail(Errno::nxio);  // as on local file systems
-  TRY(FdPtr fd, request.fd_to_read(id, info));
-  Seek op{.fd = std::move(fd),
-          .offset = static_cast<std::uint64_t>(offset),
-          .what = whence == SEEK_DATA ? SeekWhat::data : SeekWhat::hole};
-  TRY(Seek::Reply reply, request.send(op));
-  request.with([&](fuse_req_t raw) { fuse_reply_lseek(raw, static_cast<off_t>(reply.offset)); });
+  TRY(const FdPtr fd, request.fd_to_read(id, info));
+  const auto start = static_cast<std::uint64_t>(offset);
+  const Node* node = request.bridge().nodes_.find(id);
+  const auto find = whence == SEEK_DATA ? &find_data : &find_hole;
+  TRY(const std::uint64_t found,
+      node&& request.bridge().mapped_writes_.may_have_dirty_pages(*node)
+          ? find(request, id, fd, start)
+          : seek_on_bricks(request, fd, start,
+                           whence == SEEK_DATA ? SeekWhat::data : SeekWhat::hole));
+  request.with([&](fuse_req_t raw) { fuse_reply_lseek(raw, static_cast<off_t>(found)); });
   return Void{};
 }
 
@@ -73,6 +109,8 @@ Result<Void> copy_file_range(Request& request, fuse_ino_t, off_t off_in, fuse_fi
   constexpr std::size_t size_max = 1 << 30;
   TRY(FdPtr from, request.fd(info_in));
   TRY(FdPtr to, request.fd(info_out));
+  // The program has cleared the flag since the open. The kernel then copies with writes.
+  if (to->flags() & O_APPEND) return fail(Errno::opnotsupp);
   TRY_VOID(request.drop_setid(id_out));
   CopyFileRange op{.from = std::move(from),
                    .to = std::move(to),
