@@ -356,6 +356,7 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volu
                     "append 'force' to the command",
                     command.source));
   command.target = brick;
+  command.partners = partners_of(services.cluster.state(), volume, {command.source});
   TRY_VOID(check_has_source(services, volume, command.source));
   // A brick that has crashed must not be restarted on the new disk before it is marked for heal.
   services.bricks.stop(volume, {brick});

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "glusterd/commands/checks/encryption.h"
+#include "glusterd/commands/checks/existing_files.h"
 #include "glusterd/commands/checks/option_rules.h"
 #include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/handlers/handlers.h"
@@ -63,7 +64,10 @@ Outcome<Change> change_options(Services& services, const Command& command, const
           "quota needs storage.gfid2path to find a file's directory; disable quota first");
     TRY_VOID(check_taken_names(services, before, after));
     TRY_VOID(check_encryption_option(services, before, after));
-    if (!is_forced(command)) TRY_VOID(check_shards(services, before, after));
+    if (!is_forced(command)) {
+      TRY_VOID(check_shards(services, before, after));
+      TRY_VOID(check_files_stay_visible(services.bricks, before, after));
+    }
   }
   services.hooks.before(event, hook_arguments);
   TRY(Change change, services.cluster.commit(command));

@@ -20,6 +20,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "core/log.h"
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
@@ -34,6 +35,8 @@ constexpr const char* volume_id_xattr = "trusted.glusterfs.volume-id";
 constexpr const char* gfid_xattr = "trusted.gfid";
 constexpr const char* dirty_xattr = "trusted.afr.dirty";
 constexpr std::string_view afr_prefix = "trusted.afr.";
+/// It is on .glusterfs, because heal copies the xattrs of the root.
+constexpr const char* position_xattr = "trusted.ashlar.fragment";
 constexpr const char* test_xattr = "trusted.glusterfs.test";
 
 std::string parent_of(const std::string& path) {
@@ -319,7 +322,38 @@ Outcome<Void> mark_unverified(const Brick& brick) {
   return refuse(fmt::format("Failed to write {}. Reason: {}", file, describe(code)));
 }
 
+/// The brick's position in its set, from 1.
+std::string position_text(const Volume& volume, const Brick& brick) {
+  for (const auto& set : brick_sets(volume))
+    if (const auto found = std::ranges::find(set, brick.id, &Brick::id); found != set.end())
+      return std::to_string(found - set.begin() + 1);
+  return "";
+}
+
 }  // namespace
+
+Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) {
+  if (geometry_of(volume, brick).type != VolumeType::disperse) return Void{};
+  const std::string path = brick.path + "/.glusterfs", position = position_text(volume, brick);
+  std::string recorded(8, '\0');
+  const ssize_t size = ::lgetxattr(path.c_str(), position_xattr, recorded.data(), recorded.size());
+  recorded.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
+  if (recorded == position) return Void{};
+  if (!recorded.empty()) {
+    const Result<DirectoryContents> contents = read_directory_contents(brick.path);
+    if (!contents || !contents->names.empty())
+      return refuse(
+          fmt::format("{} is brick {} of its disperse set, but has the fragments of brick {}; "
+                      "check which disk is mounted there, and the order of the bricks",
+                      brick.path, position, recorded));
+  }
+  // A brick must also start on a full disk.
+  if (::lsetxattr(path.c_str(), position_xattr, position.data(), position.size(), 0) != 0)
+    Log("management")
+        .warning("cannot set {} on {}: {}", position_xattr, path,
+                 describe(static_cast<Errno>(errno)));
+  return Void{};
+}
 
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force) {
   if (volume.transport == VolumeTransport::rdma) TRY_VOID(or_refuse(rdma::check_usable()));

@@ -66,6 +66,11 @@ void release_brick_directory(const std::string& path, const Gfid& volume_id, boo
 /// plain disk if the volume requires encryption; that returns false too.
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force);
 
+/// Records a dispersed brick's position in its set at the first start, and compares it at each
+/// later one. At another position, its fragments would decode to wrong data without an error.
+/// errors  the directory has the files of another position
+Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick);
+
 /// What `volume status detail` shows about a brick's file system. Unknown fields are empty or 0.
 struct FileSystemFacts {
   std::string type, device, mount_options;

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "core/report.h"
-#include "glusterd/heal/fragment_position.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"

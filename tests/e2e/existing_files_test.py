@@ -138,3 +138,23 @@ def test_dispersed_bricks_do_not_start_on_each_others_disks(box):
     swap()
     volume.start("force")
     assert (volume.node.mount(volume.node, "vol") / "file").read_bytes() == bytes(range(251)) * 100
+
+
+def test_no_option_hides_existing_files(box):
+    volume = create(box.node(), "distribute")
+    node, names = volume.node, [f"{number}.tmp" for number in range(30)]
+    volume.set("cluster.rsync-hash-regex", "none")
+    mount = node.mount(node, "vol")
+    for name in names:
+        (mount / name).write_text("data")
+    mount.unmount()
+    regex = ("cluster.extra-hash-regex", r"(.*)\.tmp$")
+    for verb, *words in (("set", *regex), ("set", "cluster.dht-xattr-name", "trusted.other"), ("reset",)):
+        assert "existing files" in node.gluster("volume", verb, "vol", *words, check=False).stderr
+    volume.set("cluster.lookup-optimize", "off")
+    volume.set(*regex)
+    node.gluster("volume", "rebalance", "vol", "start")
+    wait_until_done(volume, "rebalance", "vol")
+    volume.reset("cluster.lookup-optimize")
+    mount = node.mount(node, "vol")
+    assert all((mount / name).read_text() == "data" for name in names)

@@ -121,4 +121,27 @@ Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
   return files;
 }
 
+Outcome<Void> check_files_stay_visible(Bricks& bricks, const Volume& before, const Volume& after) {
+  if (before.status == VolumeStatus::created || brick_groups(before).size() < 2) return Void{};
+  const auto changes = [&](const char* key) {
+    return GraphBuilder(before, GraphSide::client).value(key) !=
+           GraphBuilder(after, GraphSide::client).value(key);
+  };
+  const bool changes_xattrs = changes("cluster.dht-xattr-name");
+  const bool changes_hashes =
+      (changes("cluster.extra-hash-regex") || changes("cluster.rsync-hash-regex")) &&
+      GraphBuilder(after, GraphSide::client).is_on("cluster.lookup-optimize");
+  if (!changes_xattrs && !changes_hashes) return Void{};
+  for (const Brick& brick : before.bricks) {
+    TRY(const Json contents, ask_for_contents(bricks, brick));
+    if (contents.contains("names") && list_in(contents, "names").empty()) continue;
+    return refuse(changes_xattrs
+                      ? "existing files would read as empty with another cluster.dht-xattr-name; "
+                        "change it only while the volume is empty"
+                      : "existing files could no longer be found under their new hashes. Switch "
+                        "cluster.lookup-optimize off first, and on again after a rebalance");
+  }
+  return Void{};
+}
+
 }  // namespace ashlar::glusterd

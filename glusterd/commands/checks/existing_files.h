@@ -1,5 +1,5 @@
-// Decides whether a volume can take in the files that the directories of its new bricks contain.
-// See docs/guide/bricks.md.
+// Decides whether a volume can take in the files that the directories of its new bricks contain,
+// and whether its own files permit a change of options. See docs/guide/bricks.md.
 #pragma once
 
 #include <string>
@@ -24,5 +24,9 @@ struct FileImport {
 /// errors  a directory has files that heal would remove, or that clients could not read
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
                                          const std::vector<Brick>& fresh, bool is_reset = false);
+
+/// Checks a change of options. Suspends.
+/// errors  the volume has files, and distribute would look for them in the wrong place
+Outcome<Void> check_files_stay_visible(Bricks& bricks, const Volume& before, const Volume& after);
 
 }  // namespace ashlar::glusterd

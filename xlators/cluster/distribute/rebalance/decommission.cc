@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "core/graph.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -104,13 +105,16 @@ Result<bool> seal_majority(Xlator& xlator, Call call) {
     if (!reply && reply.error() == Errno::again) return std::unexpected(reply.error());
     return reply || reply.error() != Errno::notconn;
   }
+  std::span<Xlator* const> children = xlator.children();
+  const auto spec = std::ranges::find(xlator.graph().spec(), xlator.name(), &XlatorSpec::name);
+  if (spec->options.contains("thin-arbiter")) children = children.first(2);  // it has no files
   std::size_t sealed = 0;
   for (const Result<bool>& outcome :
-       parallel(xlator.children(), [&](Xlator* child) { return seal_majority(*child, call); })) {
+       parallel(children, [&](Xlator* child) { return seal_majority(*child, call); })) {
     TRY(const bool is_sealed, outcome);
     if (is_sealed) ++sealed;
   }
-  return 2 * sealed > xlator.children().size();
+  return 2 * sealed > children.size();
 }
 
 }  // namespace

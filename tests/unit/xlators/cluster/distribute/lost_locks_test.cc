@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "protocol/entry_keys.h"
 #include "protocol/georep.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
