@@ -302,9 +302,10 @@ Result<int> purge(const Request& request, const Place& place, const Contents& co
 }
 
 Result<int> run(const Request& request) {
+  const std::string named = request.path.substr(0, request.path.find_last_not_of('/') + 1);
   // locate() follows the link, although the user may mean what was deleted under its name.
   if (std::error_code absent;
-      request.command == "purge" && std::filesystem::is_symlink(request.path, absent))
+      request.command == "purge" && std::filesystem::is_symlink(named, absent))
     return fail(Errno::inval, {},
                 "it is a symbolic link; name its target, or rename the link first");
   TRY(const Place place, locate(request.path));

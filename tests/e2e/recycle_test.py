@@ -325,5 +325,6 @@ def test_purge_does_not_follow_a_symbolic_link(box):
         (mount / name).write_text("text")
         (mount / name).unlink()
     (mount / "data").symlink_to("store")
-    assert "symbolic link" in recycle(mount, "purge", "--yes", mount / "data", check=False).stderr
+    for name in ("data", "data/"):
+        assert "symbolic link" in recycle(mount, "purge", "--yes", f"{mount.path}/{name}", check=False).stderr
     assert "/store/precious" in listed(mount)
