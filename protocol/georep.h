@@ -41,6 +41,9 @@ inline constexpr KeyName future_parent{"ashlar.georep.future-parent"};
 inline constexpr KeyName future_name{"ashlar.georep.future-name"};
 /// In the reply to an RCHECKSUM: one digest for each chunk.
 inline constexpr KeyName digests{"ashlar.georep.digests"};
+/// In an RCHECKSUM, with the value 1: a write may have been interrupted, and have reached only the
+/// replica that serves the read. The receiver writes the data back, so that all replicas have it.
+inline constexpr KeyName rewrite{"ashlar.georep.rewrite"};
 /// In the reply to a salvage: the path of a directory, and how many objects were moved there that
 /// had lost their names, or that were still incomplete.
 inline constexpr KeyName lost_and_found{"ashlar.georep.lost-and-found"};

@@ -120,7 +120,7 @@ Result<bool> Copier::copy_window(const Files& files, std::uint64_t offset, std::
   std::string digests;
   if (offset < files.target_bytes) {
     Rchecksum ask{.fd = files.target, .offset = offset, .len = static_cast<std::uint32_t>(size)};
-    if (files.was_interrupted) ask.xdata.set_int(rewrite_key, 1);
+    if (files.was_interrupted) ask.xdata.set_int(keys::rewrite, 1);
     TRY(const Rchecksum::Reply reply, secondary_.send(std::move(ask)));
     const auto found = reply.xdata.get_bytes(keys::digests);
     if (!found) return fail(Errno::proto, "georep", "the receiver has sent no digests");

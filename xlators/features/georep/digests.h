@@ -7,17 +7,11 @@
 #include <string>
 #include <string_view>
 
-#include "core/keys.h"
-
 namespace ashlar::georep {
 
 /// One digest covers a chunk, and one request at most a window.
 inline constexpr std::size_t chunk_bytes = std::size_t{128} << 10, window_bytes = 32 * chunk_bytes;
 inline constexpr std::size_t digest_bytes = SHA256_DIGEST_LENGTH;
-
-/// In an RCHECKSUM, with the value 1: a write may have been interrupted, and have reached only the
-/// replica that serves the read. The receiver writes the data back, so that all replicas have it.
-inline constexpr KeyName rewrite_key{"ashlar.georep.rewrite"};
 
 inline bool is_zeros(std::string_view bytes) {
   return bytes.empty() || (bytes.front() == '\0' && bytes.starts_with(bytes.substr(1)));

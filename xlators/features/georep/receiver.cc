@@ -151,7 +151,7 @@ class Receiver final : public EveryFopXlator<Receiver> {
     for (std::size_t at = 0; at < data.size(); at += chunk_bytes) {
       const std::string_view chunk = std::string_view(data).substr(at, chunk_bytes);
       digests += digest_of(chunk);
-      if (op.xdata.contains(rewrite_key)) TRY_VOID(rewrite(op.fd, op.offset + at, chunk));
+      if (op.xdata.contains(keys::rewrite)) TRY_VOID(rewrite(op.fd, op.offset + at, chunk));
     }
     Rchecksum::Reply reply;
     reply.xdata.set_bytes(keys::digests, std::move(digests));
