@@ -575,7 +575,9 @@ class Transaction {
     if (is_rightly_denied(denied, ok)) return std::unexpected(answers[denied.front()]->error());
     if (is_quorum(ok) && is_on_good_replicas(ok)) return record_failures(answers, ok, behind);
     const auto decides = [&](ChildSet alike) {
-      return is_quorum(alike) && has_good_replica(alike);
+      // A stale replica accepts a name only because it has missed the existing one.
+      const bool is_taken = alike == failed_with(answers, Errno::exist) && (ok & good()).empty();
+      return is_quorum(is_taken ? alike | ok : alike) && has_good_replica(alike);
     };
     return std::unexpected(judge_failure(group_, answers, decides).error);
   }

@@ -389,6 +389,20 @@ TEST_P(AtomicNamesTest, AnAbortedCreationDoesNotFailAnotherUnderTheSameLock) {
 }
 
 /// Disperse needs no mark, because each lookup compares the times.
+TEST_P(AtomicNamesTest, ANameExistsIfOnlyAStaleBrickAcceptsItsCreation) {
+  run_with_files([&](App& a, App& b) {
+    const Loc name = a.name("d/taken");
+    tap(b, 0).failing_fop = Mkdir::name;
+    tap(b, 0).failure = Errno::notconn;
+    b.mkdir(b.name("d/taken"));
+    stop_brick(last());
+    this_fiber::sleep_for(5s);
+    const Result<Mkdir::Reply> again = a.attempt(Mkdir{.loc = name, .mode = 0755});
+    ASSERT_FALSE(again);
+    EXPECT_EQ(again.error().code, Errno::exist);
+  });
+}
+
 TEST_P(AtomicNamesTest, ARollbackMarksTheCopiesWhoseCtimeItHasLeftAhead) {
   volume.options["disperse.background-heals"] = "0";
   run_with_files([&](App& a, App& b) {
