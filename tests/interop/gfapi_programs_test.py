@@ -63,7 +63,8 @@ def serving(node, words, *logs, **options):
 
 def _symbols(library):
     lines = run(["nm", "-D", "--with-symbol-versions", "--defined-only", library]).stdout.splitlines()
-    return {line.split()[2] for line in lines}
+    # Only some linkers add an absolute symbol for the name of each version.
+    return {line.split()[2] for line in lines if line.split()[1] != "A"}
 
 
 def test_every_symbol_has_debians_versions(box):
@@ -71,7 +72,7 @@ def test_every_symbol_has_debians_versions(box):
     missing = _symbols(DEBIANS) - _symbols(ours)
     assert not missing, f"not exported: {sorted(missing)}"
     extra = {name for name in _symbols(ours) - _symbols(DEBIANS) if "GFAPI_11" not in name}
-    extra -= {"ASHLAR_0.2", "glfs_h_replace@@ASHLAR_0.2"}
+    extra -= {"glfs_h_replace@@ASHLAR_0.2"}
     assert not extra, f"exported beyond Debian's: {sorted(extra)}"
     report = run(["abidiff", "--no-added-syms", DEBIANS, ours], check=False)
     incompatible = 8  # a bit of abidiff's exit status
