@@ -24,6 +24,7 @@
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
+#include "protocol/disperse/brick_position.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
 #include "rpc/rdma/module.h"
@@ -35,8 +36,6 @@ constexpr const char* volume_id_xattr = "trusted.glusterfs.volume-id";
 constexpr const char* gfid_xattr = "trusted.gfid";
 constexpr const char* dirty_xattr = "trusted.afr.dirty";
 constexpr std::string_view afr_prefix = "trusted.afr.";
-/// It is on .glusterfs, because heal copies the xattrs of the root.
-constexpr const char* position_xattr = "trusted.ashlar.fragment";
 constexpr const char* test_xattr = "trusted.glusterfs.test";
 
 std::string parent_of(const std::string& path) {
@@ -336,7 +335,8 @@ Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) 
   if (geometry_of(volume, brick).type != VolumeType::disperse) return Void{};
   const std::string path = brick.path + "/.glusterfs", position = position_text(volume, brick);
   std::string recorded(8, '\0');
-  const ssize_t size = ::lgetxattr(path.c_str(), position_xattr, recorded.data(), recorded.size());
+  const ssize_t size =
+      ::lgetxattr(path.c_str(), brick_position::xattr, recorded.data(), recorded.size());
   recorded.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
   if (recorded == position) return Void{};
   if (!recorded.empty()) {
@@ -348,9 +348,9 @@ Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) 
                       brick.path, position, recorded));
   }
   // A brick must also start on a full disk.
-  if (::lsetxattr(path.c_str(), position_xattr, position.data(), position.size(), 0) != 0)
+  if (::lsetxattr(path.c_str(), brick_position::xattr, position.data(), position.size(), 0) != 0)
     Log("management")
-        .warning("cannot set {} on {}: {}", position_xattr, path,
+        .warning("cannot set {} on {}: {}", brick_position::xattr, path,
                  describe(static_cast<Errno>(errno)));
   return Void{};
 }
