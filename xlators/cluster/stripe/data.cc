@@ -1,7 +1,6 @@
 // Fops on file data. A read or write goes in parallel to every child that holds part of its range.
 #include <algorithm>
 #include <cstring>
-#include <numeric>
 
 #include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
@@ -53,6 +52,32 @@ Result<std::uint32_t> Stripe::mode_after(const Call& caller, const FdPtr& fd,
   Fstat ask{.fd = fd};
   TRY(const Fstat::Reply now, fop(call, ask));
   return now.stat.mode;
+}
+
+/// Runs `work(Call&)`, which must be safe to repeat, under the lock of appends and the guard.
+/// Suspends; cost 2 round trips, and those of with_guard
+template <class Work>
+std::invoke_result_t<Work, Call&> Stripe::with_size_lock(Call& call, const FdPtr& fd,
+                                                         const Flock& lock, Work work) {
+  const auto guarded = [&](Call& locked) { return with_guard(locked, fd, work); };
+  return cluster::with_probed_locks(
+      lane(), call, [&] { return check_locks(call, fd); },
+      [&](Call& own) { return with_file_lock(own, fd, append_purpose, guarded, lock); });
+}
+
+/// Returns a size below which a short piece is a hole. The size that the caller has `seen` may come
+/// from one piece of a write whose other pieces are still on their way.
+/// Suspends; cost 0, or 3 round trips if the file has changed since the last call
+Result<std::uint64_t> Stripe::settled_size(Call& call, const FdPtr& fd, FileState& state,
+                                           const Iatt& seen) {
+  if (seen.size == state.settled.size && seen.ctime == state.settled.ctime) return seen.size;
+  return with_size_lock(call, fd, {.type = Flock::read}, [&](Call& own) -> Result<std::uint64_t> {
+    Fstat ask{.fd = fd};
+    ask.xdata.set_int(cluster::after_lock_key, 1);
+    TRY(const Fstat::Reply now, fop(own, ask));
+    state.settled = now.stat;
+    return now.stat.size;
+  });
 }
 
 // --- open ---------------------------------------------------------------------------------------
@@ -122,7 +147,7 @@ Result<Void> Stripe::read_extents(const Call& caller, const Read& op, const Plan
 /// A short extent is a hole or the end of the file, and the file's size decides which. The extent
 /// is then read again, because another client may have extended the file between the read and the
 /// size query.
-/// cost  1 round trip; 2 or 3 at the end of the file and in holes
+/// cost  1 round trip; 2 at the end of the file; in holes 3, and those of settled_size
 Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
   if (!op.fd) return raise(Errno::badf);
   TRY_VOID(await_last_holder(call, op.fd));
@@ -147,7 +172,11 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     TRY(const Fstat::Reply now, fop(call, ask));
     size = now.stat.size;
     for (Piece& piece : pieces) piece.is_read = true;
-    if (has_gaps(size)) TRY_VOID(read_extents(call, op, requests, pieces));
+    if (has_gaps(size)) {
+      TRY(const std::uint64_t settled, settled_size(call, op.fd, *state, now.stat));
+      size = std::min(size, settled);
+      TRY_VOID(read_extents(call, op, requests, pieces));
+    }
   }
   std::vector<std::uint32_t> modes;
   modes.reserve(pieces.size() + 1);
@@ -174,10 +203,10 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
                                       std::uint64_t offset) {
   const std::uint64_t end = offset + op.data.size();
   const Plan requests = plan(state.layout, offset, op.data.size());
-  std::vector<std::size_t> indexes(requests.extents.size());
-  std::iota(indexes.begin(), indexes.end(), std::size_t{0});
+  ChildSet children;
+  for (const Extent& extent : requests.extents) children.add(extent.child);
   if (state.writes_in_progress++ == 0) state.written = state.stat;
-  const auto answers = parallel(indexes, [&](std::size_t i) {
+  const auto send = [&](std::size_t i) {
     Call call = caller;
     Write write{.fd = op.fd,
                 .offset = requests.extents[i].offset,
@@ -186,6 +215,13 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
     for (const Part& part : requests.parts)
       if (part.extent == i) write.data.append(op.data.slice(part.start - offset, part.size));
     return group_.wind(requests.extents[i].child, call, std::move(write));
+  };
+  // A child gets its extents in order, so that its piece has no hole where data is on its way.
+  std::vector<Result<Write::Reply>> answers(requests.extents.size());
+  parallel(children, [&](std::size_t child) {
+    for (std::size_t i = 0; i < answers.size(); ++i)
+      if (requests.extents[i].child == child) answers[i] = send(i);
+    return Void{};
   });
   --state.writes_in_progress;
   Iatt before = state.stat;
@@ -252,18 +288,24 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
   return append_keys::with_verdict(op, std::move(reply), has_begun);
 }
 
-/// cost  1 round trip; to append 4; 2 more beyond the first chunk if the fd has POSIX locks
+/// cost  1 round trip; 3 over several chunks; 4 to append; 2 more beyond the first chunk if the fd
+///       has POSIX locks
 Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);
   if (op.offset > static_cast<std::uint64_t>(INT64_MAX) - op.data.size()) return raise(Errno::fbig);
+  const std::uint64_t end = op.offset + op.data.size(), chunk = state->layout.chunk_size;
+  const auto write = [&](Call& own) { return write_at(own, op, *state, op.offset); };
   // The first chunk is on the child that has the POSIX locks, and is written through their fd.
-  if (op.offset + op.data.size() <= state->layout.chunk_size)
-    return write_at(call, op, *state, op.offset);
-  return unless_lock_lost(call, op.fd,
-                          [&](Call& own) { return write_at(own, op, *state, op.offset); });
+  if (end <= chunk) return write(call);
+  if (op.offset % chunk + op.data.size() <= chunk) return unless_lock_lost(call, op.fd, write);
+  // Any such write may extend the file, because another client may have truncated it.
+  const Flock range{.type = Flock::write,
+                    .start = static_cast<std::int64_t>(op.offset),
+                    .len = static_cast<std::int64_t>(op.data.size())};
+  return with_size_lock(call, op.fd, range, write);
 }
 
 // --- Size and allocation ------------------------------------------------------------------------
@@ -329,12 +371,7 @@ Result<PrePostReply> Stripe::truncate_file(Call& call, F& op, const InodePtr& in
 template <class F>
 Result<PrePostReply> Stripe::truncate_locked(Call& call, F& op, const FdPtr& fd) {
   const auto truncate = [&](Call& own) { return truncate_file(own, op, fd->inode()); };
-  const auto lock_and_truncate = [&](Call& own) {
-    return with_file_lock(own, fd, append_purpose,
-                          [&](Call& locked) { return with_guard(locked, fd, truncate); });
-  };
-  return cluster::with_probed_locks(
-      lane(), call, [&] { return check_locks(call, fd); }, lock_and_truncate);
+  return with_size_lock(call, fd, {.type = Flock::write}, truncate);
 }
 
 Result<Truncate::Reply> Stripe::fop(Call& call, Truncate& op) {

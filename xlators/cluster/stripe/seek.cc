@@ -28,15 +28,15 @@ Result<std::uint64_t> Stripe::seek_on(std::size_t child, Call call, const Seek& 
 }
 
 /// errors  nxio: the offset is past the end of the file, or no data follows
-/// cost    2 round trips; see seek_on
+/// cost    2 round trips; see settled_size and seek_on
 Result<Seek::Reply> Stripe::fop(Call& call, Seek& op) {
   if (!op.fd) return raise(Errno::badf);
-  TRY(const FileState* const state, state_of(call, op.fd->inode()));
+  TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   const Layout layout = state->layout;
   Fstat ask{.fd = op.fd};
   TRY(const Fstat::Reply now, fop(call, ask));
-  const std::uint64_t size = now.stat.size;
+  TRY(const std::uint64_t size, settled_size(call, op.fd, *state, now.stat));
   if (op.offset >= size) return raise(Errno::nxio);
   std::uint64_t first = size;
   for (const auto& found : parallel(group_.all(), [&](std::size_t child) {

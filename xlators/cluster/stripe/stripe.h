@@ -92,7 +92,8 @@ class Stripe final : public EveryFopXlator<Stripe> {
   /// The cached state of a regular file.
   struct FileState final : Slot {
     Layout layout;
-    Iatt stat;  ///< The merged attributes, as last seen.
+    Iatt stat;     ///< The merged attributes, as last seen.
+    Iatt settled;  ///< As last seen while no other client was changing the size.
     /// The file was absent or a linkto file, so it may have been recreated with another layout.
     bool may_be_new = false;
     /// The name and the length of every piece are known to be durable.
@@ -110,7 +111,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   };
   /// The purpose of the lock that covers changes under POSIX locks.
   static constexpr const char* guard_purpose = "guard";
-  /// The lock that appends and truncations take, before the guard.
+  /// The lock under which several pieces change the size of the file. It precedes the guard.
   static constexpr const char* append_purpose = "append";
   struct SizeRule {
     std::string pattern;
@@ -160,7 +161,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class Work>
   std::invoke_result_t<Work, Call&> with_file_lock(const Call& call, const FdPtr& fd,
                                                    const char* purpose, Work work,
-                                                   std::uint32_t mode = Flock::write);
+                                                   const Flock& lock = {.type = Flock::write});
 
   // repair.cc
   Loc parking_name(const Gfid& gfid) const;
@@ -205,6 +206,11 @@ class Stripe final : public EveryFopXlator<Stripe> {
   Result<Write::Reply> append(const Call& call, const Write& op, FileState& state);
   template <class F>
   Result<Answers<F>> truncate_pieces(Call& call, const F& op, const FdPtr& fd, FileState& state);
+  template <class Work>
+  std::invoke_result_t<Work, Call&> with_size_lock(Call& call, const FdPtr& fd, const Flock& lock,
+                                                   Work work);
+  Result<std::uint64_t> settled_size(Call& call, const FdPtr& fd, FileState& state,
+                                     const Iatt& seen);
   template <class F>
   Result<PrePostReply> truncate_locked(Call& call, F& op, const FdPtr& fd);
   template <class F>
@@ -234,25 +240,26 @@ Result<std::vector<std::size_t>> Stripe::lock_children(Send send) {
 }
 
 /// Runs `work` under a lock on the file, which excludes other clients with the same `purpose`.
-/// Locks with the `mode` Flock::read do not exclude each other.
+/// `lock` has the type and the range.
 /// `work` gets the call for its requests, which fail on a child that has lost the lock.
 /// Suspends; cost 2 round trips
 template <class Work>
 std::invoke_result_t<Work, Call&> Stripe::with_file_lock(const Call& caller, const FdPtr& fd,
                                                          const char* purpose, Work work,
-                                                         std::uint32_t mode) {
+                                                         const Flock& lock) {
   using cluster::LockStep;
   Call guarded = cluster::relying_on_locks(caller, lane().now());
   const LkOwner owner = LkOwner::from_number(lane().random());
   const auto send = [&](std::size_t child, LockStep step) {
     Call call = as_root(guarded);
     call.lk_owner = owner;
-    const std::uint32_t type = step == LockStep::release ? Flock::unlock : mode;
-    return group_.wind(child, call,
-                       Finodelk{.fd = fd,
-                                .volume = name() + ":" + purpose,
-                                .cmd = step == LockStep::wait ? LockCmd::setlkw : LockCmd::setlk,
-                                .flock = {.type = type, .lk_owner = owner}});
+    const std::uint32_t type = step == LockStep::release ? Flock::unlock : lock.type;
+    return group_.wind(
+        child, call,
+        Finodelk{.fd = fd,
+                 .volume = name() + ":" + purpose,
+                 .cmd = step == LockStep::wait ? LockCmd::setlkw : LockCmd::setlk,
+                 .flock = {.type = type, .start = lock.start, .len = lock.len, .lk_owner = owner}});
   };
   TRY(const std::vector<std::size_t> held, lock_children(send));
   auto outcome = work(guarded);
@@ -277,7 +284,7 @@ std::invoke_result_t<Change, Call&> Stripe::with_guard(Call& call, const FdPtr& 
     TRY_VOID(check_locks(guarded, fd));
     return change(guarded);
   };
-  return with_file_lock(call, fd, guard_purpose, check_and_change, Flock::read);
+  return with_file_lock(call, fd, guard_purpose, check_and_change, {.type = Flock::read});
 }
 
 }  // namespace ashlar::stripe

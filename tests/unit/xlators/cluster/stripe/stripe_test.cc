@@ -527,6 +527,27 @@ TEST_F(StripeLostLocks, ATruncationWaitsForADelayedAppend) {
     });
 }
 
+TEST_F(StripeLostLocks, ADelayedPieceOfAGrowingFileIsNoHole) {
+  for (const bool coalesces : {true, false})
+    for (const int flags : {O_WRONLY, O_WRONLY | O_APPEND})
+      for (const bool seeks : {false, true})
+        with_volume([&] {
+          SimClient reader = client(coalesces), writer = gated_client();
+          const FdPtr fd = create(reader, "f");
+          const std::string text = pattern(6 * chunk);
+          Interruption delay(*lane, {}, [&] {
+            this_fiber::sleep_for(std::chrono::milliseconds(10));
+            if (seeks)
+              EXPECT_EQ(reader.send(Seek{.fd = fd, .what = SeekWhat::hole})->offset, text.size());
+            else
+              EXPECT_TRUE(read(reader, fd, chunk, chunk) == text.substr(chunk, chunk));
+          });
+          gate(1).before = delay.at(Write::name);
+          EXPECT_TRUE(writer.write(open(writer, "f", flags), 0, text));
+          EXPECT_TRUE(delay.finish());
+        });
+}
+
 TEST_F(StripeLostLocks, ADelayedAppendOverwritesNoLaterOne) {
   for (const std::vector<std::string>& hosts : losses)
     with_volume([&] {
