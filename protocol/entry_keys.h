@@ -6,6 +6,9 @@
 
 namespace ashlar::unlink_keys {
 
+/// In an UNLINK, with the value 1: fail with EBUSY unless the file is a linkto file.
+inline constexpr KeyName only_linkto{"unlink-only-if-dht-linkto-file"};
+
 /// In an UNLINK, with the value 1: fail with EBUSY if the file has the linkto xattr.
 inline constexpr KeyName no_linkto{"ashlar.unlink-no-linkto"};
 

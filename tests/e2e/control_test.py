@@ -173,6 +173,24 @@ def test_what_is_deleted_lies_in_the_trash(box):
     assert refused.returncode != 0 and "a plain name" in refused.stderr, refused
 
 
+def test_the_trash_does_not_expose_the_files_of_a_private_directory(box):
+    _, mount = box.mounted_volume("acl", [("features.trash", "on")])
+    (mount / "dir").mkdir()
+    for name, mode in (("public", 0o755), ("private", 0o700)):
+        (mount / "dir").chmod(mode)
+        (mount / "dir" / name).write_text(name)
+        os.truncate(mount / "dir" / name, 1)
+        (mount / "dir" / name).unlink()
+    kept = sorted((mount / ".trashcan/dir").iterdir())
+    assert [path.stat().st_mode & 0o777 for path in kept] == [0o600, 0o600, 0o644, 0o644], kept
+    (mount / "shared").mkdir(0o700)
+    run(["setfacl", "-m", "u:1000:rwx", mount / "shared"])
+    (mount / "shared/file").touch()
+    (mount / "shared/file").unlink()
+    assert "user:1000:rwx" in run(["getfacl", "-n", mount / ".trashcan/shared"]).stdout
+    assert [path.stat().st_mode & 0o777 for path in (mount / ".trashcan/shared").iterdir()] == [0o644]
+
+
 def test_the_trash_of_a_distributed_volume_is_whole(box):
     _, mount = box.mounted_volume(volume_options=[("features.trash", "on")], bricks=3)
     (mount / "a" / "b").mkdir(parents=True)

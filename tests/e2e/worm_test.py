@@ -1,10 +1,11 @@
-"""Retention of single files (features.worm-file-level)."""
+"""Retention of single files (features.worm-file-level), and of all files (features.worm)."""
 
 import errno
 import os
 import time
 
 from lib.case import as_user, expect_errno
+from lib.kinds import create, for_kinds
 from lib.shell import run, wait_for
 
 FILE_LEVEL = ("features.worm-file-level", "on")
@@ -116,3 +117,41 @@ def test_a_file_that_mknod_has_created_is_retained(box):
     path.write_text("text")
     path.chmod(0o444)
     expect_errno(errno.EROFS, os.unlink, path)
+
+
+def test_an_old_mtime_does_not_commit_a_file_that_was_just_written(box):
+    _, mount = box.mounted_volume(volume_options=[FILE_LEVEL, ("features.auto-commit-period", "4")])
+    for _ in range(10):
+        (mount / "draft").write_text("data")
+        time.sleep(0.5)
+    os.utime(mount / "draft", (5, 5))
+    (mount / "draft").rename(mount / "final")
+    assert (mount / "final").read_text() == "data"
+
+
+@for_kinds("distribute", "2x3", "disperse", "stripe", "sharded-replica3", "sharded-disperse")
+def only_its_creator_writes_a_file_of_a_worm_volume(box, kind):
+    volume = create(box.node(), kind, [("features.worm", "on")])
+    path, data = volume.node.mount(volume.node, "vol") / "file", os.urandom(5 << 20)
+    with open(path, "wb") as file:
+        file.write(data)
+        os.fsync(file.fileno())
+        volume.stop()
+        volume.start()
+        wait_for("the bricks", lambda: run(["ls", path.parent], check=False).stdout)
+        file.write(data)
+    path.chmod(0o666)
+
+    def change():
+        for flags in (os.O_WRONLY, os.O_RDWR, os.O_WRONLY | os.O_APPEND, os.O_RDONLY | os.O_TRUNC):
+            expect_errno(errno.EROFS, os.open, path, flags)
+        for size in (0, 9 << 20, 11 << 20):
+            expect_errno(errno.EROFS, os.truncate, path, size)
+
+    change()
+    as_user(1000, change)
+    for number in range(12):
+        other = path.with_name(f"other{number}")
+        expect_errno(errno.EROFS, (os.rename, os.link)[number % 2], path, other)
+        other.write_text("new")
+    assert (volume.node.mount(volume.node, "vol") / "file").read_bytes() == data * 2

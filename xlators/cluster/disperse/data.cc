@@ -2,6 +2,7 @@
 #include <fcntl.h>
 
 #include "protocol/append_keys.h"
+#include "protocol/brick/worm_keys.h"
 #include "protocol/cluster/linkto_writes.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
@@ -90,8 +91,9 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
       .extras = {.flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC),
                  .asks_for_room = op.xdata.contains(quota_keys::room)},
       .is_synchronous = ((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0};
-  for (const KeyName key : {linkto_writes::not_if_disposable, linkto_writes::from_client})
-    if (op.xdata.contains(key)) write.extras.linkto_keys.set_int(key, 1);
+  for (const KeyName key :
+       {linkto_writes::not_if_disposable, linkto_writes::from_client, worm_keys::is_opened})
+    if (op.xdata.contains(key)) write.extras.caller_keys.set_int(key, 1);
   LocalOrder& attributes = good_bricks_.state(*inode).attributes;
   std::optional<Turn> for_setattr;
   // Otherwise the reply does not confirm the attached setattr, and the caller sends it by itself.

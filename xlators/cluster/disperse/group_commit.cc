@@ -28,7 +28,7 @@ bool is_same_caller(const Call& a, const Call& b) {
 
 bool may_share_request(const QueuedWrite& a, const QueuedWrite& b) {
   return is_same_descriptor(*a.fd, *b.fd) && is_same_caller(a.call, b.call) &&
-         a.extras.flags == b.extras.flags && a.extras.linkto_keys == b.extras.linkto_keys &&
+         a.extras.flags == b.extras.flags && a.extras.caller_keys == b.extras.caller_keys &&
          a.is_synchronous == b.is_synchronous;
 }
 

@@ -223,7 +223,7 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
     // A later connection may lead to a brick that ignores the list, so this is never sent again.
     sender.locks_since = std::min(call.locks_since, group_.lane().now());
   }
-  op.xdata.merge(extras.linkto_keys);
+  op.xdata.merge(extras.caller_keys);
   if (extras.asks_for_room) op.xdata.set_int(quota_keys::room, 1);
   const bool sets_attributes = !extras.setattr.empty() && held.is_complete();
   if (sets_attributes) op.xdata.merge(extras.setattr);

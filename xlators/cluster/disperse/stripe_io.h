@@ -56,7 +56,7 @@ class StripeIo {
   struct Extras {
     std::uint32_t flags = 0;     ///< As Write::flag.
     Dict setattr = {};           ///< The keys of compound_keys::add_setattr(), or none.
-    Dict linkto_keys = {};       ///< Those of linkto_writes that the bricks need.
+    Dict caller_keys = {};       ///< Those of the caller's xdata that the bricks need.
     bool asks_for_room = false;  ///< Whether the bricks are asked for quota_keys::room.
   };
   /// Writes all `parts` to enough bricks, or none of them, and sets the file's size to `size`.

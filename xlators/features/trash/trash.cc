@@ -8,12 +8,24 @@
 
 #include "names.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {
+
+/// Whether a directory of the trash may admit users whom the original now keeps out.
+bool may_admit_more(const Lookup::Reply& mirror, const Lookup::Reply& original) {
+  constexpr std::uint32_t searchable = S_IXGRP | S_IXOTH;
+  const Iatt& stat = original.stat;
+  if (mirror.xdata.get_bytes(keys::acl_access) != original.xdata.get_bytes(keys::acl_access))
+    return true;
+  if ((stat.mode & searchable) == searchable) return false;
+  return mirror.stat.uid != stat.uid || mirror.stat.gid != stat.gid ||
+         (mirror.stat.mode & ~stat.mode & searchable) != 0;
+}
 
 /// The first needs storage.gfid2path. The second does not know the files that are older than the
 /// trash, because only that makes the brick record their parents.
@@ -107,26 +119,30 @@ Result<std::string> Trash::path_of(Call& own, const InodePtr& inode) {
   return raise(Errno::nodata, "the object's path is not known");
 }
 
-Result<InodePtr> Trash::trash_directory_for(Call& own, std::string_view path) {
+Result<Trash::Place> Trash::trash_directory_for(Call& own, std::string_view path) {
   if (trash::is_within(path, options_.folder.text) ||
       trash::is_within_any(path, options_.eliminated))
-    return InodePtr{};
+    return Place{};
   InodePtr original = inodes().root(), place = inodes().intern(trash::folder_gfid, S_IFDIR);
   std::string seed;
+  bool is_exposed = false;
   for (const std::string_view name : trash::components(path)) {
     seed.append("/").append(name);
     Lookup look{.loc = Loc::of(original, name)};
+    look.xdata.set_int(keys::acl_access, 0);
     TRY(const Lookup::Reply found, next(own, look));
     // Shards and removal markers are not a user's files. A file in the trash keeps its shards where
     // they are.
-    if (found.stat.gfid == shard::directory_gfid) return InodePtr{};
+    if (found.stat.gfid == shard::directory_gfid) return Place{};
     original = inodes().intern(found.stat);
-    TRY(place, enter(own, place, name, found.stat, seed));
+    TRY(const Lookup::Reply mirror, enter(own, place, name, found, seed));
+    place = inodes().intern(mirror.stat);
+    is_exposed = is_exposed || may_admit_more(mirror, found);
     // The subdirectories of a directory that was moved away may exist only on other bricks, so
     // those of its successor must not compete for their gfids.
     if (place->gfid() != trash::gfid_of(seed)) seed = place->gfid().text();
   }
-  return place;
+  return Place{place, is_exposed};
 }
 
 Result<Gfid> Trash::unused_gfid(Call& own, std::string seed) {
@@ -158,25 +174,24 @@ Result<Dict> Trash::blame_for_all_names(Call& own, const InodePtr& directory) {
   return blame;
 }
 
-Result<InodePtr> Trash::enter(Call& own, const InodePtr& parent, std::string_view name,
-                              const Iatt& original, const std::string& seed) {
+Result<Lookup::Reply> Trash::enter(Call& own, const InodePtr& parent, std::string_view name,
+                                   const Lookup::Reply& original, const std::string& seed) {
   Lookup look{.loc = Loc::of(parent, name)};
-  if (const auto found = next(own, look)) return inodes().intern(found->stat);
+  look.xdata.set_int(keys::acl_access, 0);
+  if (auto found = next(own, look)) return found;
   Call maker = own;
-  maker.uid = original.uid;
-  maker.gid = original.gid;
-  Mkdir make{.loc = Loc::of(parent, name), .mode = original.mode & 07777};
+  maker.uid = original.stat.uid;
+  maker.gid = original.stat.gid;
+  Mkdir make{.loc = Loc::of(parent, name), .mode = original.stat.mode & 07777};
   TRY(const Gfid gfid, unused_gfid(own, seed));
   // A stale replica may still have a removed directory with this gfid. Without the blame, heal
   // would bring its files back.
   TRY(make.xdata, blame_for_all_names(own, parent));
   make.xdata.set_gfid(keys::gfid_req, gfid);
-  if (const auto made = next(maker, make)) {
-    report_change(parent->gfid());
-    return inodes().intern(made->stat);
-  }
-  TRY(const Lookup::Reply found, next(own, look));  // a concurrent request may have created it
-  return inodes().intern(found.stat);
+  if (const auto acl = original.xdata.get_bytes(keys::acl_access))
+    make.xdata.set_bytes(keys::acl_access, std::string(*acl));
+  if (next(maker, make)) report_change(parent->gfid());
+  return next(own, look);  // a concurrent request may have created it
 }
 
 Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view name,
@@ -198,19 +213,30 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   const Loc& loc = op.loc;
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(loc.parent, loc.name)};
+  look.xdata.set_int(keys::dht_linkto, 0);
   TRY(const Lookup::Reply file, next(own, look));
   // The brick refuses the unlink if its condition is false.
+  const auto has_condition = [&](auto key) { return op.xdata.get_int(key).value_or(0) != 0; };
+  if (has_condition(unlink_keys::only_linkto) || has_condition(unlink_keys::keeps_last) ||
+      (has_condition(unlink_keys::no_linkto) && file.xdata.contains(keys::dht_linkto)))
+    return std::nullopt;
   if (replace_condition::expected_in(op.xdata).value_or(file.stat.gfid) != file.stat.gfid)
     return std::nullopt;
   if (!worth_keeping(call, file.stat, op.xdata)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
-  TRY(const InodePtr place, trash_directory_for(own, path));
-  if (!place) return std::nullopt;
-  TRY(Loc target, free_name(own, place, loc.name, call.time));
+  TRY(const Place place, trash_directory_for(own, path));
+  if (!place.directory) return std::nullopt;
+  TRY(Loc target, free_name(own, place.directory, loc.name, call.time));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
               .to = std::move(target)};
+  if (place.is_exposed && file.stat.is_regular()) {
+    Setattr hide{.loc = Loc::of(move.from.inode),
+                 .stbuf = {.mode = file.stat.mode & ~077U},
+                 .valid = setattr_valid::mode};
+    TRY_VOID(next(own, hide));
+  }
   TRY(Rename::Reply moved, next(own, move));
-  report_change(place->gfid());
+  report_change(place.directory->gfid());
   return Unlink::Reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
 }
 
@@ -255,14 +281,17 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   if (is_part_of_file(*file, xattrs.dict)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
-  TRY(const InodePtr place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
-  if (!place) return Void{};
-  TRY(const Loc target, free_name(own, place, std::string_view(path).substr(slash + 1), call.time));
+  TRY(const Place place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
+  if (!place.directory) return Void{};
+  TRY(const Loc target,
+      free_name(own, place.directory, std::string_view(path).substr(slash + 1), call.time));
 
   Call maker = own;
   maker.uid = file->uid;
   maker.gid = file->gid;
   Create make{.loc = target, .flags = O_CREAT | O_EXCL | O_WRONLY, .mode = file->mode & 07777};
+  // Without its ACL, the group would get the rights of the mask.
+  if (place.is_exposed || xattrs.dict.contains(keys::acl_access)) make.mode &= ~077U;
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path + '/' + target.name));
   TRY(const Create::Reply made, next(maker, make));
   Result<Void> copied = is_arbiter_ ? Void{} : copy_data(own, inode, made.fd, file->size);
@@ -270,7 +299,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
     Unlink half{.loc = target};
     static_cast<void>(next(own, half));  // the error of the copy is reported
   }
-  report_change(place->gfid());
+  report_change(place.directory->gfid());
   return copied;
 }
 

@@ -67,6 +67,11 @@ class Trash final : public Xlator {
   Result<Rename::Reply> fop(Call& call, Rename& op) override;
 
  private:
+  struct Place {
+    InodePtr directory;
+    bool is_exposed = false;  ///< More users may reach it than the original directory.
+  };
+
   /// Creates the trash directory, or renames it to the configured name. Suspends.
   Result<Void> prepare();
   /// No request names the directories of the trash, so features/delegations must be told of their
@@ -87,9 +92,9 @@ class Trash final : public Xlator {
   Result<std::string> path_of(Call& own, const InodePtr& inode);
   /// Returns the directory in the trash that mirrors `path`, and creates it with the original's
   /// owner and mode. Returns null if files from `path` are not kept.
-  Result<InodePtr> trash_directory_for(Call& own, std::string_view path);
-  Result<InodePtr> enter(Call& own, const InodePtr& parent, std::string_view name,
-                         const Iatt& original, const std::string& seed);
+  Result<Place> trash_directory_for(Call& own, std::string_view path);
+  Result<Lookup::Reply> enter(Call& own, const InodePtr& parent, std::string_view name,
+                              const Lookup::Reply& original, const std::string& seed);
   /// Derives the gfid of a new directory from `seed`. It skips the gfids of earlier directories
   /// that a user has renamed, for example to restore them. Suspends.
   Result<Gfid> unused_gfid(Call& own, std::string seed);

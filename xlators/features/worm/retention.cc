@@ -152,6 +152,12 @@ Result<PrePostReply> Retention::set_attributes(Call& call, F& op) {
   if (!file->commit) {
     // The permission to change the mode is checked below this translator.
     TRY(PrePostReply reply, self_.next(call, op));
+    // An older mtime, as rsync sets it, must not make the file appear idle.
+    if (sets(setattr_valid::mtime)) {
+      Setxattr restart{.loc = loc_of(file->stat)};
+      restart.dict.set_bytes(start_time_xattr, std::to_string(now_s(call)) + '\0');
+      TRY_VOID(FileClient::below(self_, {}).perform(std::move(restart)));
+    }
     if (!sets(setattr_valid::mode) || (op.stbuf.mode & 0222) != 0) return reply;
     TRY_VOID(commit(call, *file));
     reply.poststat.atime = {file->commit.value_or(Commit{}).end_s};

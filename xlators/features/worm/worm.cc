@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/brick/worm_keys.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
@@ -26,12 +27,19 @@ bool opens_for_writing(std::int32_t flags) {
 }
 
 template <class F>
-bool is_refused(const F& op) {
-  if constexpr (AnyOf<F, Open>) return opens_for_writing(op.flags);
+bool is_refused(const Call& call, const F& op) {
+  // A client reopens the creator's descriptor, and writes that file's shards, as housekeeping.
+  const bool is_housekeeping = caller_flags::has(call, caller_flags::housekeeping);
+  if (is_housekeeping && op.xdata.contains(worm_keys::is_opened)) return false;
+  if constexpr (AnyOf<F, Open>)
+    return is_housekeeping ? (op.flags & O_TRUNC) != 0 : opens_for_writing(op.flags);
+  // Distribute must be able to undo the first step of a rename that is refused.
+  if constexpr (AnyOf<F, Unlink>)
+    return op.xdata.get_int(unlink_keys::only_linkto).value_or(0) == 0;
   const Effects effects = effects_of(op);
   // Only create gives descriptors for writing.
   if (effects.data) return !effects.fd || effects.fd->is_anonymous();
-  return AnyOf<F, Unlink, Rename, Link>;
+  return AnyOf<F, Rename, Link>;
 }
 
 }  // namespace
@@ -78,7 +86,14 @@ class Worm final : public EveryFopXlator<Worm> {
         if (clones::is_query(op))
           return clones::answer(
               std::min(clones::support_in(next(call, op)), clones::Support::copies));
-      if (is_refused(op)) return raise(Errno::rofs);
+      if (is_refused(call, op)) return raise(Errno::rofs);
+      // Disperse checks a write-only open in this way, and then opens the file as housekeeping.
+      if constexpr (AnyOf<F, Access>)
+        if ((op.mask & W_OK) != 0) {
+          Stat ask{.loc = op.loc};
+          TRY(const Stat::Reply object, next(call, ask));
+          if (object.stat.is_regular()) return raise(Errno::rofs);
+        }
       if constexpr (AnyOf<F, Create>) {
         if (opens_for_writing(op.flags)) return create_new(call, op, op.flags);
       } else if constexpr (AnyOf<F, Put>) {

@@ -7,6 +7,7 @@
 
 #include "core/fops.h"
 #include "protocol/caller_flags.h"
+#include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/protocol/server/session.h"
 
@@ -23,7 +24,7 @@ bool is_repair(const Call& call, const F& op) {
     // A new shard has both marks, and is part of an application's write.
     return op.xdata.contains(keys::dht_linkto) || (is_housekeeping && !is_marked);
   } else if constexpr (std::same_as<F, Unlink>) {
-    return op.xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0;
+    return op.xdata.get_int(unlink_keys::only_linkto).value_or(0) != 0;
   } else {
     return false;
   }
