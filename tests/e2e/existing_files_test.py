@@ -158,3 +158,22 @@ def test_no_option_hides_existing_files(box):
     volume.reset("cluster.lookup-optimize")
     mount = node.mount(node, "vol")
     assert all((mount / name).read_text() == "data" for name in names)
+
+
+def test_heal_keeps_a_file_that_it_cannot_move_aside(box):
+    volume = create(box.node(), "replica3")
+    mount = volume.node.mount(volume.node, "vol")
+    volume.kill_brick()
+    (mount / "file").touch()
+    (mount / "file").rename(mount / "renamed")
+    (volume.brick / "file").write_text("put there by hand")
+    lost_found = volume.brick / ".glusterfs/lost+found"
+    lost_found.touch()
+    time.sleep(1.1)  # a younger object without a gfid counts as being created
+    volume.start("force")
+    wait_for("an attempt to heal", (volume.brick / "renamed").exists)
+    time.sleep(1)
+    lost_found.unlink()
+    volume.node.gluster("volume", "heal", "vol")
+    heal(volume)
+    assert [path.read_text() for path in lost_found.glob("*/file")] == ["put there by hand"]

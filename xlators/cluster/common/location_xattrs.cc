@@ -71,6 +71,11 @@ Result<DictReply> gather_locations(ChildGroup& group, Call& call, const F& op,
       return group.raise(Errno::badfd);
   const ChildSet known = succeeded(answers);
   if (known.empty()) return std::unexpected(most_relevant_error(answers));
+  // A minority can have missed the files that an unreadable brick has.
+  if (const ChildSet unread = with_disk_error(answers);
+      wanted.starts_with(inventory_keys::prefix) && !unread.empty() &&
+      2 * known.size() <= group.size())
+    return std::unexpected(answers[unread.front()]->error());
   if (wanted == group_keys::node_uuid.text) return std::move(**answers[known.front()]);
   if (wanted == lock_info) return merged_lock_info<F>(answers);
   std::string all;

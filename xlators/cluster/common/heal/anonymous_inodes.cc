@@ -78,9 +78,15 @@ Result<Void> AnonymousInodes::remove(Call& call, std::size_t child, const Loc& p
                                      const Iatt& stat) {
   const bool may_stay = are_used() && !stat.gfid.is_null();
   // No other brick has the content of such an object. An older brick can only remove it.
-  if (stat.gfid.is_null() && group_.wind(child, call, strays::set_aside(place))) {
-    reached("heal: an object without a gfid is set aside because no source has its name");
-    return Void{};
+  if (stat.gfid.is_null()) {
+    const Result<Ipc::Reply> moved = group_.wind(child, call, strays::set_aside(place));
+    if (moved) {
+      reached("heal: an object without a gfid is set aside because no source has its name");
+      return Void{};
+    }
+    const bool may_have_content = stat.is_dir() || stat.size > 0 || moved.error() == Errno::exist;
+    if (may_have_content && moved.error() != Errno::opnotsupp)
+      return std::unexpected(moved.error());
   }
   if (stat.is_dir()) {
     if (may_stay) {
@@ -190,7 +196,9 @@ Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, cons
                                              const Iatt& stat) {
   // Even if the other children removed the directory, they may only have moved its contents.
   const InodePtr directory = group_.inodes().intern(stat);
-  if (!is_located_at(call, child, directory, place).value_or(false)) return false;
+  const Result<bool> is_it = is_located_at(call, child, directory, place);
+  TRY_VOID(check_handle_was_read(is_it));
+  if (!is_it.value_or(false)) return false;
   // move_directory() renames whatever has the name at which it has found the directory. The lock
   // keeps the caller from giving that name to another object in between.
   const auto move_aside = [&]() -> Result<Void> {
@@ -234,6 +242,7 @@ Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
     return group_.raise(Errno::notconn);
   if (!is_wanted) return true;
   const Result<Loc> there = location_of_directory(group_, call, child, directory);
+  TRY_VOID(check_handle_was_read(there));
   if (!there) return false;  // the caller creates a new directory instead
   TRY_VOID(
       group_.wind(child, call, Rename{.from = *there, .to = Loc::of(place.parent, place.name)}));

@@ -3,9 +3,22 @@
 
 #include <functional>
 
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
+
+/// Heal recreates an object that a brick cannot find by its gfid, and discards the old one. That is
+/// right only if the handle is missing or malformed, so this returns any other error of the
+/// request.
+template <class T>
+Result<Void> check_handle_was_read(const Result<T>& found) {
+  if (found || is_gone(found.error()) || found.error() == Errno::inval ||
+      found.error() == Errno::loop || found.error() == Errno::nodata ||
+      found.error() == Errno::notdir)
+    return Void{};
+  return std::unexpected(found.error());
+}
 
 /// The gfid of the hidden directory, which differs from the group's anonymous_id() in one bit.
 /// Empty if that is not a UUID.

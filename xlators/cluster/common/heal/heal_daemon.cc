@@ -2,8 +2,10 @@
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
 #include "core/reached.h"
+#include "protocol/fops/gone.h"
 #include "protocol/index_keys.h"
 #include "protocol/names/trash_directory.h"
+#include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/heal/brick_verification.h"
 #include "xlators/cluster/common/listing.h"
@@ -322,17 +324,25 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealC
   std::vector<InodePtr> directories = {top};
   Call call = daemon_call();
   record_outcome(top->gfid(), work_.heal_object(call, top), crawl);
+  const auto skip = [&](const Inode& directory, const Error& error) {
+    if (!is_gone(error)) record_outcome(directory.gfid(), std::unexpected(error), crawl);
+  };
   while (!directories.empty()) {
     const InodePtr directory = directories.back();
     directories.pop_back();
-    TRY(const std::vector<std::string> names, names_on(group_, call, directory, child));
-    for_each_parallel(child, names, [&](const std::string& entry) {
+    const Result<std::vector<std::string>> names = names_on(group_, call, directory, child);
+    if (!names) {
+      skip(*directory, names.error());
+      if (is_unanswered(names.error().code)) return std::unexpected(names.error());
+      continue;
+    }
+    for_each_parallel(child, *names, [&](const std::string& entry) {
       if (is_private(*directory, entry)) return;
       pacer_.pause();
       Call own = daemon_call();
       record_outcome(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
-      if (!found) return;  // heal has removed the name
+      if (!found) return skip(*directory, found.error());
       const InodePtr inode = group_.inodes().intern(found->stat);
       record_outcome(inode->gfid(), heal_paced(inode, {.estimate = {.margin = 1}}), crawl);
       if (inode->is_dir()) directories.push_back(inode);

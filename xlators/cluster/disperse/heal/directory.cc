@@ -411,6 +411,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   Lookup look{.loc = known};
   look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
   const Result<Lookup::Reply> found = group_.wind(child, call, look);
+  TRY_VOID(cluster::check_handle_was_read(found));
   const bool is_there = found && found->stat.nlink > 0;
   // An unlinked file that clients hold open is intact, so link it again. GlusterFS's bricks refuse.
   if (found && !is_there && !is_linkto(stat) &&

@@ -1,6 +1,7 @@
 // Resolves entries left by an interrupted operation: matching replicas decide whether to roll
 // forward or back. Only a change without records (features/name-records) leaves such entries.
 #include "core/reached.h"
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -341,7 +342,8 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
     ChildSet alike = group_.all() - directory.present;
     for (const std::size_t other : doubting)
       if (object_on(found.seen, other) == here) alike.add(other);
-    if (here == wanted || !group_.quorum().may_heal(alike) || !is_name_indexed(call, child, place))
+    if (here == wanted || !group_.quorum().may_heal(alike) ||
+        !is_name_indexed(call, child, place).value_or(true))
       continue;
     if (!here.gfid.is_null()) {
       reached("replicate heal: a new name waits for a brick that may have carried out the change");
@@ -358,11 +360,13 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
 
 /// Whether the child's index of changed names lists the name.
 /// cost  3 round trips. Suspends.
-bool Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
+Result<bool> Healer::is_name_indexed(Call& call, std::size_t child, const Loc& place) {
   if (!group_.options().granular_entry_heal) return true;
-  const Result<InodePtr> index = changed_names(call, place.parent, child);
-  if (!index || !*index) return !index;
-  return group_.wind(child, call, Lookup{.loc = Loc::of(*index, place.name)}).has_value();
+  TRY(const InodePtr index, changed_names(call, place.parent, child));
+  if (!index) return false;
+  TRY(const auto entry,
+      unless_gone(group_.wind(child, call, Lookup{.loc = Loc::of(index, place.name)})));
+  return entry.has_value();
 }
 
 /// Sources that do not blame each other have different objects only after an interrupted,
@@ -443,7 +447,7 @@ std::optional<std::size_t> Healer::first_in_doubt(Call& call, const Loc& place,
     const Iatt& stat = found.seen[child]->stat;
     // A child that is a quorum by itself may have acknowledged its file alone.
     if (stat.is_dir() || group_.quorum().is_met(ChildSet::of(child)) ||
-        !is_name_indexed(call, child, place))
+        !is_name_indexed(call, child, place).value_or(false))
       return std::nullopt;
     for (const std::size_t other : having)
       if (stat.nlink == 1 && found.seen[other]->stat.gfid != stat.gfid &&

@@ -259,7 +259,7 @@ class Healer final : public HealWork {
   ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
   bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
                           const Inspection& directory, ChildSet right);
-  bool is_name_indexed(Call& call, std::size_t child, const Loc& place);
+  Result<bool> is_name_indexed(Call& call, std::size_t child, const Loc& place);
   std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
   ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
   std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;

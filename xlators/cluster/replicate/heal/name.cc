@@ -297,10 +297,11 @@ ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspecti
     const Iatt& stat = found.seen[child]->stat;
     bool is_accounted_for = false;
     for (const std::size_t authority : authorities)
-      is_accounted_for = is_accounted_for ||
-                         (!is_contesting && is_name_indexed(call, authority, place)) ||
-                         (!stat.gfid.is_null() &&
-                          anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
+      is_accounted_for =
+          is_accounted_for ||
+          (!is_contesting && is_name_indexed(call, authority, place).value_or(false)) ||
+          (!stat.gfid.is_null() &&
+           anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
     if (!is_accounted_for) unique.add(child);
   }
   return unique;
@@ -591,6 +592,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
     if (there)
       return group_.raise(Errno::io, "a brick uses the gfid for an object of another type");
   }
+  TRY_VOID(cluster::check_handle_was_read(there));
   const bool is_there = there.has_value();
   const auto settle_ctime = [&] {
     return there->stat.ctime > stat.ctime && !stat.is_dir()

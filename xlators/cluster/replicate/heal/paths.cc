@@ -123,7 +123,7 @@ Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::stri
     if (!without_object(answers).empty() || (request.is_prerequisite && path.empty())) {
       TRY(const Healed healed, heal_name(caller, at, entry, request));
       if (healed == Healed::incomplete && path.empty() && group_.up() != group_.all())
-        return is_name_indexed(call, having, look.loc);
+        return is_name_indexed(call, having, look.loc).value_or(true);
     }
     at = group_.inodes().intern((**answers[having]).stat);
   }

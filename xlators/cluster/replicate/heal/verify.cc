@@ -12,6 +12,10 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   replicas_.request(op.xdata);
   const Answers<Lookup> answers = group_.wind_all(group_.all(), call, op);
   if (!failed_with(answers, Errno::notconn).empty()) return group_.raise(Errno::notconn);
+  // These errors say nothing about the object, which may be the only good replica.
+  for (const int shortage : {EMFILE, ENFILE, ENOMEM})
+    if (const auto code = static_cast<Errno>(shortage); !failed_with(answers, code).empty())
+      return group_.raise(code);
   ChildSet lost;  // unverified bricks that lack the object, or cannot read it
   for (const std::size_t child : failed(answers))
     if (recovery_keys::unverified_in(answers[child]->error().xdata))

@@ -27,7 +27,7 @@ concept RemovesName = AnyOf<F, Unlink, Rmdir, Rename>;
 
 /// Set by distribute on an unlink: remove the file only if it is a linkto file. has_condition()
 /// also covers the opposite condition.
-inline constexpr KeyName only_linkto{"unlink-only-if-dht-linkto-file"};
+using unlink_keys::only_linkto;
 inline bool has_condition(const Dict& xdata) {
   return xdata.contains(only_linkto) || xdata.contains(unlink_keys::no_linkto);
 }

@@ -47,8 +47,10 @@ std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<
       (error == Errno::nospc || error == Errno::dquot || error == Errno::rofs))
     return group.raise(Errno::notconn, describe_answers(group, answers));
   // After a layout error the caller looks the name up, and would regard an entry on too few
-  // children as created.
-  const bool is_left = !succeeded(answers).empty() && !failed_with(answers, Errno::notconn).empty();
+  // children as created. A rename is never rolled back, so only a majority can overrule it.
+  const bool may_prevail = !failed_with(answers, Errno::notconn).empty() ||
+                           (std::same_as<F, Rename> && 2 * failed(answers).size() <= group.size());
+  const bool is_left = !succeeded(answers).empty() && may_prevail;
   if (is_left && error.xdata.contains(keys::preop_check_failed)) return group.raise(Errno::notconn);
   return std::unexpected(std::move(error));
 }

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 
+#include "protocol/recycle.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_names.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
@@ -385,6 +386,38 @@ TEST_F(FaultTest, ACreationInDoubtIsNotToldAsAChangeOfLayout) {
     const auto made = client.send(make);
     EXPECT_TRUE(std::filesystem::exists(group.path(0) + "/f"));
     EXPECT_TRUE(!made && !made.error().xdata.contains(keys::preop_check_failed));
+    graph->stop();
+  }));
+}
+
+TEST_F(FaultTest, ARenameInDoubtIsNotToldAsAChangeOfLayout) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    for (const std::size_t brick : {0U, 1U}) {
+      group.stop(brick);
+      ASSERT_EQ(::setxattr(group.path(brick).c_str(), "user.layout", "new", 3, 0), 0);
+      group.start(brick);
+    }
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    Mknod make{.loc = Loc::of(client.root(), "f"), .mode = S_IFREG | 0644};
+    make.xdata.set_gfid(keys::gfid_req, Gfid{.bytes = {7, 7, 7}});
+    const auto made = client.send(make);
+    ASSERT_TRUE(made);
+    // Two bricks rename the file, but cannot blame the third.
+    for (const std::size_t brick : {0U, 1U})
+      SimGroup::gate(*graph, brick).before = [has_renamed = false](std::string_view fop) mutable {
+        has_renamed = has_renamed || fop == "rename";
+        return has_renamed && fop.ends_with("xattrop") ? Errno::notconn : Errno::ok;
+      };
+    Rename move{.from = Loc::of(client.root(), "f", client.inode(made->stat)),
+                .to = Loc::of(client.root(), "g")};
+    move.xdata.set_int(recycle::keep_key, 1);  // only such a rename has a condition on the layout
+    move.xdata.set_text(keys::preop_parent_key, "user.layout");
+    move.xdata.set_bytes(DictKey("user.layout"), "new");
+    const auto moved = client.send(std::move(move));
+    EXPECT_TRUE(std::filesystem::exists(group.path(0) + "/g"));
+    EXPECT_TRUE(!moved && !moved.error().xdata.contains(keys::preop_check_failed));
     graph->stop();
   }));
 }

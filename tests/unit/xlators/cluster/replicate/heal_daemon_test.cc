@@ -88,6 +88,30 @@ TEST_F(HealDaemonTest, KeepsNamesThatAreNotedWhileItLooks) {
   }));
 }
 
+TEST_F(HealDaemonTest, AFullCrawlContinuesAfterADirectoryThatIsGoneOrUnreadable) {
+  for (const Errno error : {Errno::noent, Errno::io})
+    REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+      auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(1s);
+      for (const char* name : {"a", "b", "c"}) ASSERT_TRUE(client.mkdir(client.root(), name));
+      settle();
+      graph->stop();
+      auto daemon = group.start_client(healer);
+      settle();
+      int listings = 0;
+      SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
+        return fop == Opendir::name && ++listings == 2 ? error : Errno::ok;
+      };
+      ASSERT_TRUE(ask(*daemon, heal_names::launch_full));
+      this_fiber::sleep_for(1s);
+      EXPECT_EQ(listings, 4);
+      const std::list<HealCrawl> all = crawls(*daemon, 0);
+      EXPECT_EQ(std::ranges::count(all, 1U, &HealCrawl::failed), error == Errno::io ? 1 : 0);
+      daemon->stop();
+    }));
+}
+
 TEST_F(HealDaemonTest, WalksThroughEverythingWhenAsked) {
   REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
     auto graph = group.start_client();

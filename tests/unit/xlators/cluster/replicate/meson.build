@@ -5,10 +5,12 @@ test('replicate-changelog', executable('replicate_changelog_test', 'changelog_te
 test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc', 'fault_test.cc', 'few_messages_test.cc', 'heal_daemon_test.cc', 'heal_names_test.cc', 'heal_removal_test.cc', 'heal_rename_test.cc', 'heal_sources_test.cc', 'heal_test.cc',
   'heal_while_away_test.cc', 'power_loss_test.cc', 'interrupted_heal_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
-test('replicate-faults', executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
+replicate_faults_test = executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
   '../common/healed_open_files_test.cc', '../common/interrupted_change_test.cc',
   'heal_times_test.cc', 'thin_arbiter_test.cc',
-  override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+  override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep])
+test('replicate-faults', replicate_faults_test, args: ['--gtest_filter=-*.NoFailedRequest*'], timeout: 300)
+test('replicate-faults-long', replicate_faults_test, args: ['--gtest_filter=*.NoFailedRequest*'], suite: 'long', timeout: 900)
 test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test.cc', 'relay_test.cc',
   '../../../../../xlators/cluster/replicate/transaction/relay_gauge.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

@@ -274,6 +274,48 @@ TEST_F(DisputeTest, BlameForOtherNamesDoesNotDecideAKnownSplitBrain) {
   });
 }
 
+/// Heals while one request that only reads fails. Returns false if heal needs fewer requests.
+bool heal_with_a_failing_request(SimGroup& group, int number) {
+  const auto daemon = GroupTest::start_daemon(group);
+  for (std::size_t brick = 0; brick < group.size(); ++brick)
+    SimGroup::gate(*daemon, brick).before = [&](std::string_view fop) {
+      const bool reads = fop == "lookup" || fop == "getxattr" || fop.starts_with("readdir");
+      return reads && number-- == 0 ? Errno::io : Errno::ok;
+    };
+  this_fiber::sleep_for(3s);
+  daemon->stop();
+  heal_all(group);
+  return number < 0;
+}
+
+TEST_F(DisputeTest, NoFailedRequestMakesHealDiscardARenamedDirectory) {
+  bool has_failed = true;
+  for (int number = 0; std::exchange(has_failed, false); ++number)
+    with({.bricks = 2}, [&](Dispute& d) {
+      const InodePtr moved = d.client.inode(d.client.mkdir(d.directory, "from").value().stat);
+      d.only_on("1", [&] { make_file(d.client, moved, "file", "only copy"); });
+      d.only_on("0", [&] {
+        EXPECT_TRUE(d.client.send(
+            Rename{.from = Loc::of(d.directory, "from", moved), .to = Loc::of(d.directory, "to")}));
+      });
+      has_failed = heal_with_a_failing_request(d.group, number);
+      EXPECT_EQ(d.on_brick(0, "to/file"), "only copy") << "request " << number;
+    });
+}
+
+TEST_F(DisputeTest, NoFailedRequestMakesHealDecideASplitBrain) {
+  bool has_failed = true;
+  for (int number = 0; std::exchange(has_failed, false); ++number)
+    with({.bricks = 2}, [&](Dispute& d) {
+      d.plant(0, "twin", "one");
+      d.plant(1, "twin", "two");
+      EXPECT_EQ(d.content("twin"), "EIO");
+      d.only_on("0", [&] { make_file(d.client, d.directory, "other", "x"); });
+      has_failed = heal_with_a_failing_request(d.group, number);
+      EXPECT_EQ(d.on_brick(0, "twin") + d.on_brick(1, "twin"), "onetwo") << "request " << number;
+    });
+}
+
 // --- Only the name, or the file -----------------------------------------------------------------
 
 TEST_F(DisputeTest, ANameInSplitBrainIsReportedAndLeavesItsDirectoryUsable) {
