@@ -5,6 +5,7 @@
 #include <shared_mutex>
 
 #include "protocol/append_keys.h"
+#include "protocol/brick/worm_keys.h"
 #include "protocol/cluster/uncacheable.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
@@ -154,6 +155,7 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
               .xdata = op.xdata};
   write.xdata.set_uint(keys::write_update_atomic, 1);
   if (part.block == 0) return next(call, write);
+  if (!op.fd->is_anonymous()) write.xdata.set_int(worm_keys::is_opened, 1);
   const auto flags = static_cast<std::uint32_t>(file.fd->flags()) | op.flag;
   write.flag = O_RDWR | (flags & (sync_flags | O_DIRECT));
   InodePtr shard;
@@ -304,6 +306,10 @@ Result<Write::Reply> Shard::append(Call& call, const File& file, const Write& op
 Result<Void> Shard::sync_for_close(Call& call, const File& file, const FdPtr& fd) {
   OpenFile* const open = fd->slots().get<OpenFile>(index());
   if (!open || !std::exchange(open->syncs_at_close, false)) return Void{};
+  return sync_unasked(call, file, fd);
+}
+
+Result<Void> Shard::sync_unasked(Call& call, const File& file, const FdPtr& fd) {
   Fsync sync{.fd = fd};
   const Result<Fsync::Reply> synced = handle(call, sync);
   if (synced) return Void{};
@@ -312,17 +318,26 @@ Result<Void> Shard::sync_for_close(Call& call, const File& file, const FdPtr& fd
   return std::unexpected(synced.error());
 }
 
+/// Ensures that another client's fsync covers this client's writes. If they cannot be announced, a
+/// writer syncs them itself. Suspends; cost 0 or 1 round trip, and then that of an fsync
+Result<Void> Shard::hand_over_writes(Call& call, const File& file, const FdPtr& fd) {
+  if (announce_writes(file.inode, file.state) || (fd->flags() & O_ACCMODE) == O_RDONLY)
+    return Void{};
+  return sync_unasked(call, file, fd);
+}
+
 /// cost  1 round trip; up to 3 after writes to other blocks than the first; and that of
 ///       sync_for_close()
 Result<Flush::Reply> Shard::handle(Call& call, Flush& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
   const Result<Void> synced = sync_for_close(call, file, op.fd);
-  announce_writes(file.inode, file.state);
+  const Result<Void> handed_over = hand_over_writes(call, file, op.fd);
   const Result<Void> dated = store_times(file.inode, file.state);
   SizeKeeper::request_release(*file.state);
   Result<Flush::Reply> reply = pass(call, op);  // releases the POSIX locks in any case
   TRY_VOID(synced);
+  TRY_VOID(handed_over);
   // Caches and backups would take the file for unchanged.
   if ((op.fd->flags() & O_ACCMODE) != O_RDONLY) TRY_VOID(dated);
   return reply;

@@ -187,7 +187,9 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<Fsync::Reply> sync_all(const Call& call, const File& file, const Fsync& op);
   Result<Fsync::Reply> sync_for_all_clients(const Call& call, const File& file, const Fsync& op);
   Result<Void> compare_write_stamp(const Call& call, const File& file, const Fsync& op);
-  void announce_writes(const InodePtr& inode, const FileStatePtr& state);
+  Result<Void> sync_unasked(Call& call, const File& file, const FdPtr& fd);
+  Result<Void> hand_over_writes(Call& call, const File& file, const FdPtr& fd);
+  bool announce_writes(const InodePtr& inode, const FileStatePtr& state);
   Result<Void> sync_unknown(const Call& call, const File& file);
   Result<Void> check_truncated(const Call& call, const File& file, const WrittenShard& shard);
 

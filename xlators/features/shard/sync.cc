@@ -197,14 +197,14 @@ Result<Void> Shard::sync_unknown(const Call& call, const File& file) {
 
 /// Changes the write stamp if this client has left unsynced writes in shards, so that an fsync on
 /// another client covers them. The step is random, because heal can undo an interrupted one that
-/// another client has seen. Suspends; cost 0 or 1 round trip
-void Shard::announce_writes(const InodePtr& inode, const FileStatePtr& state) {
-  if (state->announced_changes == state->shard_changes) return;
+/// another client has seen. Returns false on failure. Suspends; cost 0 or 1 round trip
+bool Shard::announce_writes(const InodePtr& inode, const FileStatePtr& state) {
+  if (state->announced_changes == state->shard_changes) return true;
   const Shield shield;
   const std::lock_guard turn(state->syncing);
   const std::uint64_t changes = state->shard_changes;
   if (state->unsynced.empty()) state->announced_changes = changes;
-  if (state->announced_changes == changes) return;
+  if (state->announced_changes == changes) return true;
   const File file{.inode = inode, .fd = Fd::anonymous(inode, O_RDWR), .state = state};
   const std::uint64_t step = 1 + (lane().random() >> 44U);
   const Result<Void> added =
@@ -212,11 +212,12 @@ void Shard::announce_writes(const InodePtr& inode, const FileStatePtr& state) {
   if (added || is_gone(added.error())) {
     state->write_stamp += step;
     state->announced_changes = changes;
-    return;
+    return true;
   }
   log_.info("<gfid:{}>: cannot announce unsynced writes to other clients: {}", inode->gfid().text(),
             describe(added.error()));
   if (added.error() == Errno::notconn && !nursery_.is_closing()) publish_later(file);
+  return false;
 }
 
 /// Makes all shards unknown if another client has announced writes. Suspends; cost 1 round trip

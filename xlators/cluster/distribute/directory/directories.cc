@@ -108,6 +108,8 @@ DirectoryView Directories::merge(const Gfid& gfid, const Answers<Lookup>& answer
     // A linkto file that an interrupted rename left under the name does not block the directory.
     entry.presence =
         is_linkto(answers[child]) ? Presence::missing : presence_of(answers[child], gfid);
+    if (entry.presence == Presence::failed && !answers[child])
+      view.failure = answers[child].error().code;
     if (entry.presence != Presence::no_range) continue;
     const Lookup::Reply& copy = *answers[child];
     if (const auto bytes = copy.xdata.get_bytes(xattrs_.layout))
@@ -249,7 +251,7 @@ Result<Void> Directories::check_there(const DirectoryView& view) const {
   if (view.stat.is_valid()) return Void{};
   if (view.layout.anomalies().down > 0)
     return raise(Errno::notconn, "a subvolume is down, and no other subvolume has the directory");
-  return raise(Errno::noent);
+  return raise(view.failure == Errno::ok ? Errno::noent : view.failure);
 }
 
 Setxattr Directories::range_write(const InodePtr& inode, const Range& range) const {

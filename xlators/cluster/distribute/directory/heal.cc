@@ -61,12 +61,14 @@ Result<DirectoryView> DirectoryHeal::heal(Call& caller, const Loc& loc, const Gf
 }
 
 Result<Child> DirectoryHeal::any_copy(Call& call, const InodePtr& inode) {
-  const auto child = std::ranges::find_if(all_, [&](Child one) {
+  Errno failure = Errno::stale;
+  for (const Child child : all_) {
     Lookup look{.loc = Loc::of(inode)};
-    return bool(at(one, call, look));
-  });
-  if (child == all_.end()) return raise(Errno::stale);
-  return *child;
+    const Result<Lookup::Reply> found = at(child, call, look);
+    if (found) return child;
+    if (!is_absent(found.error().code)) failure = found.error().code;
+  }
+  return raise(failure);
 }
 
 Result<Void> DirectoryHeal::heal_path(Call& call, const InodePtr& inode) {

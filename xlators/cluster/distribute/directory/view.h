@@ -19,6 +19,7 @@ struct DirectoryView {
   std::optional<Child> mds;
   std::int32_t mds_value = 0;
   bool attributes_differ = false;
+  Errno failure = Errno::ok;  ///< Of a subvolume that is up, and may have a copy.
   explicit DirectoryView(std::size_t subvolumes) : layout(subvolumes) {}
 
   bool is_on(Child child) const {

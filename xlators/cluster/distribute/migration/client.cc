@@ -387,7 +387,8 @@ Result<Lk::Reply> MigrationClient::lock_where_file_is(Call& call, Lk& op) {
       Fstat look{.fd = op.fd};
       const Result<Fstat::Reply> now = send_to(child, call, look);
       // A protocol/client that was disconnected while the file migrated reports a bad fd.
-      if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd) return reply;
+      if (!now && !is_granted && !is_absent(now.error().code) && now.error() != Errno::badfd)
+        return reply;
       if (now && phase_of(now->stat) != Phase::linkto) {
         if (!is_refused || phase_of(now->stat) != Phase::migrating) return reply;
         LockSet wait(context_, call);

@@ -209,8 +209,8 @@ bool changes_mode(const F& op) {
 template <class F>
 Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const InodePtr& inode,
                                                   Child child, std::optional<LockSet>& lock) {
-  // An error is ignored here, because the change itself will get it too.
   Result<MigrationState> now = steps_.read_state(call, inode, child);
+  TRY_VOID(unless_gone(now));
   const auto has_left = [&] {
     return now ? now->peer && now->phase == Phase::linkto : is_absent(now.error().code);
   };
@@ -238,6 +238,7 @@ Result<bool> MigrationClient::keep_migration_mode(Call& call, F& op, const Inode
         return std::unexpected(locked.error());
     }
     now = steps_.read_state(call, inode, child);
+    TRY_VOID(unless_gone(now));
     if (!migrates()) return !has_left();
   }
   // A brick denies set-group-id to a caller outside the file's group. Both bits are then dropped,

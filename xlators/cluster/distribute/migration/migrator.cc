@@ -754,7 +754,7 @@ void Migrator::abandon(Job& job, const Error& why) {
   reached("migration: the migrator gives up and discards the target");
   const bool is_undone =
       check(steps_.discard_copy(call, job.inode, job.target), "make the target a linkto file");
-  if (job.ends.to) {
+  if (is_undone && job.ends.to) {  // a target that counts as complete must have the data
     Ftruncate empty{.fd = job.ends.to};
     check(at(job.target, call, empty), "empty the target");
   }

@@ -150,8 +150,9 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     if (removed)
       log_.info("{}: removed the stale linkto file on {}", describe(loc), child_name(child));
   }
-  if (needs_linkto && !place.has_linkto &&
-      (answers[hashed] || is_absent(answers[hashed].error().code))) {
+  if (needs_linkto && !place.has_linkto) {
+    if (!answers[hashed] && !is_absent(answers[hashed].error().code))
+      return std::unexpected(answers[hashed].error());
     TRY_VOID(link_to_data(call, loc, place, answers[hashed]));
     place.has_linkto = true;
     log_.info("{}: its linkto file on {} now points to {}", describe(loc), child_name(hashed),

@@ -144,6 +144,13 @@ Result<Void> ReplyEvaluator::choose_file(const Answers<Lookup>& answers,
     place.cached = child;
     place.has_linkto = is_linked(child);
   }
+  if (files.empty() || !hashed || !is_linkto(answers[*hashed]) ||
+      answers[*hashed]->stat.gfid == answers[*place.cached]->stat.gfid)
+    return Void{};
+  // Only its target can show that the linkto file of another file is stale.
+  const std::optional<Child> target = migration_state(*answers[*hashed]).linkto_target();
+  if (target && !answers[*target] && !is_absent(answers[*target].error().code))
+    return std::unexpected(answers[*target].error());
   return Void{};
 }
 

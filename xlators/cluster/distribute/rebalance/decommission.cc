@@ -133,7 +133,7 @@ Result<Void> Rebalance::seal_bricks(Child child) {
 /// Seals the decommissioned subvolumes and counts their files. It finds them by their handles and
 /// asks no other subvolume, so it also finds those in directories that exist nowhere else.
 /// Deleted files count while they are open.
-/// Suspends; cost 18 round trips for each subvolume, and 4 for each file
+/// Suspends; cost 34 round trips for each subvolume, and 4 for each file
 Result<Void> Rebalance::examine_decommissioned() {
   Migrator migrator(migrator_parts_, call_, {});
   for (const Child child : all_) {
@@ -142,6 +142,7 @@ Result<Void> Rebalance::examine_decommissioned() {
     for (const char digit : inventory_keys::digits) {
       TRY(const std::vector<std::string> words,
           ask_bricks(child, std::string(inventory_keys::gfids) + digit));
+      TRY_VOID(seal_bricks(child));  // the answer counts only if a majority is still there
       for (const std::string& word : std::set(words.begin(), words.end())) {
         const std::optional<Gfid> gfid = Gfid::parse(word);
         if (!gfid) continue;

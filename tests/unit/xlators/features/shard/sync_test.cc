@@ -398,6 +398,24 @@ TEST_F(ShardSync, AShardThatAnInterruptedTruncationHasRemovedIsNoLoss) {
   });
 }
 
+TEST_F(ShardSync, AWriterSyncsWhatItCannotAnnounce) {
+  with_volume([&] {
+    SimClient one = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(3 * block));
+    for (const bool closes : {true, false}) {
+      EXPECT_TRUE(one.send(Fsync{.fd = fd}));
+      write(one, fd, 2 * block, "changed");
+      script.log.clear();
+      script.fails = [](const Request& request) { return request.fop.ends_with("xattrop"); };
+      EXPECT_TRUE(closes ? one.send(Flush{.fd = fd}).has_value()
+                         : one.lock(fd, Flock::unlock).has_value());
+      script.fails = {};
+      EXPECT_TRUE(is_synced(gfid_of_shard(fd, 2)));
+    }
+  });
+}
+
 TEST_F(ShardSync, FsyncCoversWhatAnotherClientHasOverwritten) {
   with_volume([&] {
     SimClient one = client(), two = client();
