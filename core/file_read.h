@@ -8,6 +8,10 @@
 
 namespace ashlar {
 
+/// Returns EIO for the errors of the block layer, and otherwise `code`. They reach O_DIRECT reads
+/// and syncs unchanged, for example ENODATA for a bad sector, and mean something else in a reply.
+int fold_device_error(int code);
+
 /// Larger transfers take longer than a switch of threads, however quick the disk is.
 inline constexpr std::size_t brief_bytes_max = 256 * 1024;
 

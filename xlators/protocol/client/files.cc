@@ -108,6 +108,7 @@ void ProtocolClient::forget_numbers() {
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock()) {
       fd->number = glfs4::no_fd;
+      fd->is_reopened = true;
       fd->local_reader.reset();
       fd->ask_after = Nanos(0);
     }

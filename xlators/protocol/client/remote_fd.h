@@ -40,6 +40,9 @@ struct RemoteFd {
   Mutex reopening;  ///< Held until the locks are reclaimed, so that no request overtakes them.
   /// As for the inode, so that each fd that was open at the time reports the loss.
   bool lost_unsynced = false;
+  /// Both apply since the fd's last sync. A brick reports a failed write-back to each open fd, but
+  /// does not recognize one that was reopened.
+  bool has_other_sync_failed = false, is_reopened = false;
   HeldLocks locks;
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
   bool stays_open = false;      ///< On the brick, until the connection ends; see LockProbe.

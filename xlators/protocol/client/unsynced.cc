@@ -46,10 +46,15 @@ Result<Void> UnsyncedChanges::record_sync(const Call& call, Fd& fd, std::uint64_
   }
   bool is_lost = std::exchange(known.lost_unsynced_for_heal_, false);
   if (call.pid != pids::self_heal) is_lost |= std::exchange(known.lost_unsynced_, false);
-  if (RemoteFd* file = client_.remote(fd)) is_lost |= std::exchange(file->lost_unsynced, false);
+  if (RemoteFd* file = client_.remote(fd)) {
+    is_lost |= std::exchange(file->lost_unsynced, false);
+    is_lost |= file->has_other_sync_failed && file->is_reopened;
+    file->has_other_sync_failed = file->is_reopened = false;
+  }
   if (!is_lost) return Void{};
   client_.log_.error(
-      "fsync of <gfid:{}> fails: the host or the file system of brick {} went down before earlier "
+      "fsync of <gfid:{}> fails: the host, the file system or the disk of brick {} failed before "
+      "earlier "
       "changes were on disk",
       fd.gfid().text(), client_.options_.remote_subvolume);
   return crash_error();
@@ -95,6 +100,12 @@ void UnsyncedChanges::record_sync_error(const Fsync& op, Error& error) {
   OfInode& known = of(*op.fd->inode());
   known.sync_receipt_ = 0;
   known.unsynced_since_ = never;
+  RemoteFd* const own = client_.remote(*op.fd);
+  if (own == nullptr || !own->has_other_sync_failed)
+    for (const auto& weak : client_.remote_fds_)
+      if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == op.fd->gfid())
+        fd->has_other_sync_failed = true;
+  if (own != nullptr) own->has_other_sync_failed = own->is_reopened = false;
 }
 
 /// The brick may have restarted, and then does not know that this client has written to the file.

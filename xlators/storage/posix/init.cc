@@ -263,21 +263,26 @@ void Posix::janitor_loop() {
   // loses only its back reference to this one.
   auto forget = [&](int dirfd, const char* entry, const struct stat& st) {
     Result<Gfid> gfid = read_gfid(Node::of_name(dirfd, entry));
-    if (!gfid) return;
+    if (!gfid) return true;
     const bool is_last_link = !S_ISDIR(st.st_mode) && st.st_nlink <= 2;
     bool is_dangling = false;
     if (S_ISDIR(st.st_mode)) {
       const Result<SharedFd> opened = brick_->open_directory(*gfid);
       is_dangling = !opened && !is_storage_error(opened.error().code);
     }
-    if (is_last_link || is_dangling) brick_->remove_handle(*gfid);  // a stale handle is harmless
+    // A file with one link has no handle, and heal may have given its gfid to a new file.
+    if ((is_last_link && st.st_nlink > 1) || is_dangling)
+      brick_->remove_handle(*gfid);  // a stale handle is harmless
     if (is_last_link) {
       removed.push_back(*gfid);
-      if (const auto kept = brick_->salvage().keep(Node::of_name(dirfd, entry), *gfid); !kept)
+      if (const auto kept = brick_->salvage().keep(Node::of_name(dirfd, entry), *gfid); !kept) {
         log_.error("cannot move <gfid:{}> to salvage: {}", gfid->text(), describe(kept.error()));
+        return false;
+      }
     }
     if (!is_last_link && !S_ISDIR(st.st_mode)) remove_back_ref_below(*brick_, dirfd, entry, st);
     ++brick_->repairs();
+    return true;
   };
   while (!this_fiber::stopping()) {
     if (!settings_->options.disable_landfill_purge) {

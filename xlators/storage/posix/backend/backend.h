@@ -318,8 +318,9 @@ class Brick {
 /// `removing(dirfd, name, st)` before it removes each object. Bounded memory per level. Blocks.
 /// Files whose names are in `spared` stay.
 /// errors  the first one that occurred; the removal continues after an error
+/// A file stays if `removing` returns false.
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
-                  const std::function<void(int, const char*, const struct stat&)>& removing,
+                  const std::function<bool(int, const char*, const struct stat&)>& removing,
                   const std::vector<std::string>& spared = {});
 
 }  // namespace ashlar::posix

@@ -75,7 +75,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
                        "cannot recover the logs in " + brick->path() + "/.glusterfs/undo" +
                            because(opened) +
                            "; free some space, repair the file system or replace the brick");
-  recover_changes(*brick, log);
+  TRY_VOID(recover_changes(*brick, log));
   return brick;
 }
 

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "core/file_read.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/backend/xfs_xattr_names.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -194,7 +195,8 @@ Errno Node::set_times(const timespec (&times)[2]) const {
 }
 
 Errno Node::sync(bool is_data_only) const {
-  return as_errno(is_data_only ? ::fdatasync(fd_) : ::fsync(fd_));
+  const int outcome = is_data_only ? ::fdatasync(fd_) : ::fsync(fd_);
+  return outcome == 0 ? Errno::ok : static_cast<Errno>(fold_device_error(errno));
 }
 
 Result<Gfid> read_gfid(const Node& node) {

@@ -21,7 +21,7 @@ OpenDir open_below(int dirfd, const char* name) { return open_dir_stream(name, d
 
 // Depth first with an explicit stack, because a tree may be too deep for recursion on a fiber.
 Errno remove_tree(int dirfd, const char* name, bool also_itself,
-                  const std::function<void(int, const char*, const struct stat&)>& removing,
+                  const std::function<bool(int, const char*, const struct stat&)>& removing,
                   const std::vector<std::string>& spared) {
   Errno first_error = Errno::ok;
   auto keep_first_error = [&first_error](long outcome) {
@@ -62,7 +62,7 @@ Errno remove_tree(int dirfd, const char* name, bool also_itself,
         keep_first_error(-1);
       continue;
     }
-    if (removing) removing(at, entry->d_name, st);
+    if (removing && !removing(at, entry->d_name, st)) continue;
     keep_first_error(::unlinkat(at, entry->d_name, 0));
   }
   return first_error;

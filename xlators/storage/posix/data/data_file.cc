@@ -31,7 +31,7 @@ ssize_t write_fully(int fd, std::vector<iovec> parts, std::uint64_t offset) {
     const int count = static_cast<int>(std::min<std::size_t>(parts.size() - first, IOV_MAX));
     const ssize_t put = ::pwritev(fd, &parts[first], count, static_cast<off_t>(offset + done));
     if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return done ? static_cast<ssize_t>(done) : -errno;
+    if (put < 0) return done ? static_cast<ssize_t>(done) : -fold_device_error(errno);
     if (put == 0) break;
     auto left = static_cast<std::size_t>(put);
     done += left;
@@ -256,9 +256,15 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
     const ssize_t done = apply();
     if (done < 0 || is_append) return done;
     const std::uint64_t size = edit.data != nullptr ? static_cast<std::uint64_t>(done) : edit.size;
-    file.report_good(node_,
-                     {Blocks::of_bytes(0, edit.offset).end, (edit.offset + size) / block_bytes},
-                     edit.data != nullptr);
+    const std::uint64_t end = edit.offset + size;
+    struct stat st{};
+    const bool fills_last_block = size > 0 && end % block_bytes != 0 &&
+                                  node_.stat(st) == Errno::ok &&
+                                  end >= static_cast<std::uint64_t>(st.st_size);
+    file.report_good(
+        node_,
+        {Blocks::of_bytes(0, edit.offset).end, end / block_bytes + (fills_last_block ? 1 : 0)},
+        edit.data != nullptr);
     return done;
   }
   if (is_append) edit.offset = *file_bytes;
@@ -360,7 +366,7 @@ Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_fai
 void DataFile::start_write_back(const std::function<void(Errno)>& on_failure) const {
   if (::sync_file_range(fd(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
     return;
-  const Errno error = last_errno();
+  const auto error = static_cast<Errno>(fold_device_error(errno));
   if (error == Errno::nosys || error == Errno::perm) return;  // a sandbox does not offer the call
   on_failure(error);
   drop_unwritten(error);

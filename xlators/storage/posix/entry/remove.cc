@@ -34,7 +34,7 @@ Errno check_unlink_conditions(const Dict& xdata, const Node& node, const Victim&
     return Errno::busy;
   if (xdata.get_int(unlink_keys::keeps_last).value_or(0) != 0 && !victim.is_linked_elsewhere())
     return Errno::busy;
-  const bool must_be_linkto = xdata.get_int("unlink-only-if-dht-linkto-file").value_or(0) != 0;
+  const bool must_be_linkto = xdata.get_int(unlink_keys::only_linkto).value_or(0) != 0;
   // A file that is or was being migrated may exist on two bricks. If only one instance is removed,
   // the other brings the file back.
   const bool must_lack_linkto = xdata.get_int(unlink_keys::no_linkto).value_or(0) != 0;

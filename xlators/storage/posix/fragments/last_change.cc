@@ -244,47 +244,53 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
 
 void remove_change_record(const Brick& brick, const Gfid& gfid) { brick.changes().remove(gfid); }
 
-void recover_changes(const Brick& brick, const Log& log) {
-  for (const Gfid& gfid : brick.changes().all()) {
-    std::vector<std::byte> saved;
-    const Result<std::optional<ChangeRecord>> loaded = brick.changes().load(gfid, saved);
-    if (!loaded) {
-      log.error("{}: the record of the last write to <gfid:{}> cannot be read: {}", brick.path(),
-                gfid.text(), describe(loaded.error()));
-      continue;
-    }
-    const std::optional<ChangeRecord>& record = *loaded;
-    if (record && record->has_data == 0) continue;
-    const Descriptor file = open_file(brick, gfid);
-    const Errno opened = file ? Errno::ok : last_errno();
-    if (!record || opened == Errno::noent) {
-      remove_change_record(brick, gfid);  // the write had not begun, or the file is gone
-      continue;
-    }
-    if (!file) {
-      log.error(
-          "{}: cannot open <gfid:{}> to check its last write: {}; the brick tries again at its "
-          "next start",
-          brick.path(), gfid.text(), describe(opened));
-      continue;
-    }
-    const Node node = Node::of_fd(file.get());
-    const Result<Version> version = read_version(node);
-    Errno recovered = Errno::ok;
-    if (!version) {
-      recovered = version.error().code;
-    } else if (version == record->before) {
-      recovered = restore_data({brick, gfid, node}, *record, saved);
-      if (recovered == Errno::ok) remove_change_record(brick, gfid);
-    } else if (version == record->after) {
-      recovered = node.set_xattr(size_xattr, to_big_endian(record->size_after), 0);
-    }
-    if (recovered != Errno::ok)
-      log.error(
-          "{}: cannot roll back the write to <gfid:{}> that was in progress when the brick "
-          "stopped: {}",
-          brick.path(), gfid.text(), describe(recovered));
+namespace {
+
+/// After an error, the fragment may have new bytes under its old version.
+Errno recover_change(const Brick& brick, const Gfid& gfid, const Log& log) {
+  std::vector<std::byte> saved;
+  const Result<std::optional<ChangeRecord>> loaded = brick.changes().load(gfid, saved);
+  if (!loaded) return loaded.error().code;
+  const std::optional<ChangeRecord>& record = *loaded;
+  if (record && record->has_data == 0) return Errno::ok;
+  const Descriptor file = open_file(brick, gfid);
+  const Errno opened = file ? Errno::ok : last_errno();
+  if (!record || opened == Errno::noent) {
+    remove_change_record(brick, gfid);  // the write had not begun, or the file is gone
+    return Errno::ok;
   }
+  if (!file) return opened;
+  const Node node = Node::of_fd(file.get());
+  const Result<Version> version = read_version(node);
+  if (!version) return version.error().code;
+  if (version == record->before) {
+    const Errno restored = restore_data({brick, gfid, node}, *record, saved);
+    if (restored == Errno::ok) remove_change_record(brick, gfid);
+    return restored;
+  }
+  if (version != record->after) return Errno::ok;
+  // Clients notice a size that differs from that of the other fragments.
+  if (const Errno set = node.set_xattr(size_xattr, to_big_endian(record->size_after), 0);
+      set != Errno::ok)
+    log.error("{}: cannot set the size of <gfid:{}>: {}", brick.path(), gfid.text(), describe(set));
+  return Errno::ok;
+}
+
+}  // namespace
+
+Result<Void> recover_changes(const Brick& brick, const Log& log) {
+  for (const Gfid& gfid : brick.changes().all()) {
+    const Errno recovered = recover_change(brick, gfid, log);
+    if (recovered == Errno::ok) continue;
+    const std::string problem = fmt::format("{}: cannot roll back the last write to <gfid:{}>: {}",
+                                            brick.path(), gfid.text(), describe(recovered));
+    const Result<Void> marked = mark_fragment_failed(brick.handle(gfid));
+    if (!marked && marked.error() != Errno::noent)
+      return brick.fail(recovered,
+                        problem + "; free some space, repair the file system or replace the brick");
+    log.error("{}; the fragment is marked for heal", problem);
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::posix

@@ -56,6 +56,7 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
 void remove_change_record(const Brick& brick, const Gfid& gfid);
 /// Runs before the brick serves requests. Rolls back each write that a kill interrupted before it
 /// had advanced the version, and sets the size for each one that had.
-void recover_changes(const Brick& brick, const Log& log);
+/// errors  a fragment can be neither rolled back nor marked for heal
+Result<Void> recover_changes(const Brick& brick, const Log& log);
 
 }  // namespace ashlar::posix

@@ -349,6 +349,28 @@ TEST_F(WriteBackTest, AnErrorWhoseReplyIsLostIsRepeated) {
     });
 }
 
+TEST_F(WriteBackTest, EachDescriptorReportsTheErrorAlthoughItIsReopened) {
+  for (const bool restarts_first : {false, true})
+    with({.bricks = 2}, [restarts_first](WriteBackScene& scene) {
+      Call call;
+      Xlator& brick = SimGroup::gate(*scene.writer_graph, 0);
+      Open open{.loc = Loc::of(scene.fd->inode()), .flags = O_RDWR};
+      const FdPtr first = brick.fop(call, open).value().fd,
+                  second = brick.fop(call, open).value().fd;
+      const auto syncs = [&](const FdPtr& fd) {
+        Fsync sync{.fd = fd};
+        return brick.fop(call, sync).has_value();
+      };
+      scene.append();
+      scene.lose_writes_on(0);
+      if (restarts_first) scene.restart(0);
+      EXPECT_FALSE(syncs(first));
+      if (!restarts_first) scene.restart(0);
+      EXPECT_FALSE(syncs(second));
+      EXPECT_TRUE(syncs(first) && syncs(second));
+    });
+}
+
 TEST_F(WriteBackTest, ACopyStaysDamagedWhenItsBrickRestarts) {
   for (const std::size_t brick : {0U, 1U})
     with_each_form([brick](WriteBackScene& scene) {

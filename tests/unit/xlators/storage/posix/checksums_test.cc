@@ -304,6 +304,23 @@ TEST_F(ComputedChecksumsTest, AKillAfterAChangeInvalidatesThem) {
   expect_at_next_start(false);
 }
 
+TEST_F(ChecksumsTest, ARewrittenLastBlockIsGoodBeforeTheFileHasNewChecksums) {
+  serve_and_crash([&] {
+    await("renewing", 0);
+    const FdPtr fd = make("f", noise(100));
+    flip("f", 90);
+    EXPECT_EQ(read_error(fd, 0), Errno::io);
+  });
+  options["ashlar.scrub-paused"] = "on";
+  serve([&] {
+    const FdPtr fd = open("f");
+    write(fd, noise(50));
+    EXPECT_EQ(read_error(fd, 0), Errno::io);
+    write(fd, noise(100));
+    EXPECT_EQ(read_error(fd, 0), Errno::ok);
+  });
+}
+
 TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAnUncleanStop) {
   serve_and_crash([&] {
     await("renewing", 0);

@@ -218,6 +218,8 @@ TEST_F(PosixCrashTest, AChangeRecordOutlivesAFailureToOpenItsFile) {
   std::filesystem::create_symlink(path("f"), handle(gfid));
   serve([] {});
   EXPECT_EQ(stat_of(path("f")).st_size, 8);
+  EXPECT_GT(::lgetxattr(handle(gfid).c_str(), "trusted.ec.synced", nullptr, 0), 0)
+      << "it is marked";
   std::filesystem::remove(handle(gfid));
   std::filesystem::create_hard_link(path("f"), handle(gfid));
   serve([] {});

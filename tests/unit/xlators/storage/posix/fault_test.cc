@@ -59,7 +59,7 @@ int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, i
 
 int __wrap_fsync(int fd) {
   ++faults.full_syncs;
-  return takes_sync_fault() ? fail_with(EIO) : __real_fsync(fd);
+  return takes_sync_fault() ? fail_with(ETIMEDOUT) : __real_fsync(fd);
 }
 int __wrap_fdatasync(int fd) {
   ++faults.data_syncs;
@@ -67,7 +67,7 @@ int __wrap_fdatasync(int fd) {
 }
 ssize_t failing_pread(int fd, void* buffer, size_t size, off_t offset) {
   const off_t bad = faults.bad_sector;
-  if (offset == bad) return fail_with(EIO);
+  if (offset == bad) return fail_with(ENODATA);  // as the block layer reports it
   if (offset < bad) size = std::min(size, static_cast<size_t>(bad - offset));
   const bool fails =
       size == 4096 && faults.reads_until_failure > 0 && --faults.reads_until_failure == 0;

@@ -96,6 +96,19 @@ TEST_F(SalvageTest, KeepsTheFilesOfTheLandfillAndThoseWithoutANameOrHandle) {
   serve([&] { await_kept("abc"); });
 }
 
+TEST_F(SalvageTest, AFileStaysInTheLandfillWhileItCannotBeKept) {
+  options["janitor-sleep-duration"] = "1";
+  serve([&] {
+    std::filesystem::remove(path(".glusterfs/salvage"));
+    std::filesystem::create_symlink("/dev/null", path(".glusterfs/salvage"));
+    make_file("a", mkdir(root(), "d"));
+    must(Rmdir{.loc = Loc::of(root(), "d"), .xflags = 1});
+    this_fiber::sleep_for(std::chrono::milliseconds(1200));
+    std::filesystem::remove(path(".glusterfs/salvage"));
+  });
+  serve([&] { await_kept("a"); });
+}
+
 TEST_F(SalvageTest, KeepsAnOpenFileAtItsCloseUnlessHealHasNamedItAgain) {
   serve([&] {
     FdPtr gone = create(root(), "a"), back = create(root(), "b");
