@@ -51,10 +51,16 @@ Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volu
   TRY(const VolumeRecord* record, services.cluster.state().get(volume.name));
   if (!may_have_secondary(*record)) return Void{};
   std::set<std::string> blank;
-  parallel(volume.bricks, [&](const Brick& brick) {
-    if (state_of_brick(services.bricks, brick) == CopyState::blank) blank.insert(brick_name(brick));
-    return Void{};
-  });
+  const auto examine = [&](const Brick& brick) -> Outcome<Void> {
+    const CopyState state = state_of_brick(services.bricks, brick);
+    if (state == CopyState::blank) blank.insert(brick_name(brick));
+    const std::optional<Pool::Node> node = services.bricks.peer_of(brick);
+    if (state != CopyState::unreachable || !node || !node->is_connected) return Void{};
+    return refuse(fmt::format(
+        "cannot tell whether {} is empty, because its node has not answered; repeat this command",
+        brick_name(brick)));
+  };
+  for (const Outcome<Void>& examined : parallel(volume.bricks, examine)) TRY_VOID(examined);
   const auto is_blank = [&](const Brick& brick) { return blank.contains(brick_name(brick)); };
   TRY(const LossWarning loss,
       check_may_give_up(services.bricks, volume, is_blank, Occasion::command));

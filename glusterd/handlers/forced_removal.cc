@@ -6,6 +6,7 @@
 #include "glusterd/georep/losses.h"
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/heal/giving_up.h"
+#include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
 
@@ -35,19 +36,23 @@ Outcome<Void> commit_without_late_changes(Services& services, const Volume& volu
   const auto is_leaving = [&](const Brick& brick) {
     return std::ranges::count(gone, brick.id, &Brick::id) > 0;
   };
-  const auto is_online = [&](const Brick& brick) {
-    return services.bricks.is_online(volume.name, brick);
-  };
-  const auto stays_down = [&](const Brick& brick) {
-    return !is_leaving(brick) && !is_online(brick);
-  };
   std::vector<Brick> stopped;
-  for (const auto& set : brick_sets(volume))
-    for (const Brick& brick : set)
-      if (is_leaving(brick) && std::ranges::any_of(set, stays_down) && is_online(brick))
-        stopped.push_back(brick);
+  bool removes_replicas = false;
+  for (const auto& set : brick_sets(volume)) {
+    const std::int64_t staying = std::ssize(set) - std::ranges::count_if(set, is_leaving);
+    if (staying == 0 || staying == std::ssize(set)) continue;
+    removes_replicas = true;
+    const Volume part = part_with(volume, geometry_of(volume, set.front()));
+    std::int64_t needed = write_quorum(part) - staying;
+    for (const Brick& brick : set) {
+      if (!is_leaving(brick) || !services.bricks.is_online(volume.name, brick)) continue;
+      const bool wins_ties = brick.id == set.front().id && set.size() % 2 == 0 &&
+                             effective_value(part, "cluster.quorum-type") == "auto";
+      if (wins_ties || needed-- <= 0) stopped.push_back(brick);
+    }
+  }
   Outcome<Void> outcome = [&]() -> Outcome<Void> {
-    if (!stopped.empty()) {
+    if (removes_replicas) {
       services.bricks.stop(volume, stopped);
       TRY_VOID(check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
     }

@@ -14,8 +14,9 @@ namespace ashlar::glusterd {
 /// errors  as check_may_give_up, check_deleted_files and record_loss_of_files
 Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBricks& command);
 
-/// Commits the removal of the bricks `gone`. While a replica that stays is down, it can miss a
-/// change after the first check. The leaving bricks are then stopped, and the check is repeated.
+/// Commits the removal of the bricks `gone`. A replica that stays can miss a change after the first
+/// check. Leaving replicas are therefore stopped until clients have no quorum without those that
+/// stay, and the check is repeated.
 /// Suspends. errors  as check_may_give_up and Cluster::commit; the bricks are started again
 Outcome<Void> commit_without_late_changes(Services& services, const Volume& volume,
                                           const std::vector<Brick>& gone,

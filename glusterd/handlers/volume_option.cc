@@ -41,7 +41,8 @@ Outcome<Void> check_shards(Services& services, const Volume& before, const Volum
       std::ranges::any_of(others, [](const Json& node) { return flag_in(node, "has_shards"); });
   if (!is_used) return Void{};
   return refuse(
-      fmt::format("Volume {0} has files in shards: without {1} they would look cut off after the "
+      fmt::format("Volume {0} has files in shards, or a brick that cannot be read: without {1} "
+                  "such files would look cut off after the "
                   "first shard. Copy them to another volume, or remove them, first. 'gluster "
                   "volume reset {0} {1} force' switches it off all the same.",
                   before.name, key));

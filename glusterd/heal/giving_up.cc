@@ -146,6 +146,13 @@ class SetVerdict {
   /// waits for a node that has just fallen silent. Suspends.
   Outcome<Void> confirm_unreachable() const {
     for (const SurveyedCopy& copy : survey_.copies) {
+      if (copy.is_leaving && copy.state == CopyState::lost &&
+          state_of_brick(bricks_, copy.brick) == CopyState::present)
+        return refuse(
+            fmt::format("{} may have changes that the other bricks lack, and a part of it could "
+                        "not be read. Repeat this command. If its disk is beyond repair, end the "
+                        "brick's process and unmount the disk first",
+                        brick_name(copy.brick)));
       if (!copy.is_leaving || copy.state != CopyState::unreachable) continue;
       while (const std::optional<Pool::Node> node = bricks_.peer_of(copy.brick)) {
         if (node->is_connected)

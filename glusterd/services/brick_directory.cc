@@ -295,10 +295,13 @@ bool has_shards(const std::vector<Brick>& bricks) {
     std::filesystem::directory_iterator entry(brick.path + "/.shard", error);
     for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
       struct stat status{};
-      if (::lstat(entry->path().c_str(), &status) != 0 || !S_ISREG(status.st_mode)) continue;
+      if (::lstat(entry->path().c_str(), &status) != 0 && errno != ENOENT) return true;
+      if (!S_ISREG(status.st_mode)) continue;
       // A linkto file may outlive the shard that it leads to.
       if ((status.st_mode & ALLPERMS) != S_ISVTX) return true;
     }
+    // A brick that is unreadable or not mounted may have shards.
+    if (error && (error.value() != ENOENT || read_volume_id(brick.path).is_null())) return true;
   }
   return false;
 }
@@ -337,6 +340,9 @@ Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) 
   std::string recorded(8, '\0');
   const ssize_t size =
       ::lgetxattr(path.c_str(), brick_position::xattr, recorded.data(), recorded.size());
+  if (size < 0 && errno != ENODATA && errno != ENOENT)
+    return refuse(fmt::format("cannot read {} of {}: {}; check the brick's disk",
+                              brick_position::xattr, path, reason(errno)));
   recorded.resize(size > 0 ? static_cast<std::size_t>(size) : 0);
   if (recorded == position) return Void{};
   if (!recorded.empty()) {

@@ -270,25 +270,36 @@ void Bricks::interrupt(const Volume& volume, const Brick& brick) {
 void Bricks::record_leaving(const std::vector<std::string>& volumes) {
   for (const std::string& name : volumes)
     if (const VolumeRecord* record = cluster_.state().find(name))
-      for (const Brick& brick : local_bricks(record->volume)) {
-        leaving_.erase(key_of(name, brick));
-        if (brick.is_decommissioned) leaving_.insert(key_of(name, brick));
-      }
+      for (const auto& set : brick_sets(record->volume))
+        for (const Brick& brick : set)
+          if (is_local(brick))
+            last_roles_[key_of(name, brick)] = {brick.is_decommissioned, {set.begin(), set.end()}};
 }
 
 /// A client delivers its buffered changes through its old graph, and those may need locks or
-/// directories on a subvolume that has no files left. A brick that still accepts new files, as
-/// after `remove-brick force`, awaits no client. Nor does one of an earlier release. Suspends.
+/// directories on a subvolume that has no files left, or a removed replica for their quorum. A
+/// subvolume that still accepts new files, as after `remove-brick force`, awaits no client. Nor
+/// does a brick of an earlier release. Suspends.
 void Bricks::await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks) {
   const VolumeRecord* record = cluster_.state().find(volume.name);
   std::vector<Brick> removed;
-  for (const Brick& brick : bricks)
-    if (record != nullptr && find_brick(record->volume, brick_name(brick)) == nullptr &&
-        leaving_.erase(key_of(volume.name, brick)) > 0)
-      removed.push_back(brick);
+  bool has_fewer_replicas = false;
+  for (const Brick& brick : bricks) {
+    if (record == nullptr || find_brick(record->volume, brick_name(brick)) != nullptr) continue;
+    const auto role = last_roles_.extract(key_of(volume.name, brick));
+    if (!role) continue;
+    has_fewer_replicas = !has_several_geometries(record->volume) &&
+                         set_size(record->volume) < role.mapped().set.size() &&
+                         std::ranges::any_of(
+                             role.mapped().set,
+                             [&](const Brick& partner) {
+                               return find_brick(record->volume, brick_name(partner)) != nullptr;
+                             });
+    if (role.mapped().is_decommissioned || has_fewer_replicas) removed.push_back(brick);
+  }
   if (removed.empty()) return;
-  const auto has_clients = [](const Result<nlohmann::json>& status) {
-    return status && flag_in(*status, "awaits_clients");
+  const auto has_clients = [&](const Result<nlohmann::json>& status) {
+    return status && flag_in(*status, has_fewer_replicas ? "has_clients" : "awaits_clients");
   };
   bool are_unused = false;
   Condition changed;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 
@@ -95,8 +96,9 @@ class Bricks : public ProcessSupervisor {
   /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
   /// stops those that should no longer run. supervise() retries failed starts. Suspends.
   void follow(const std::vector<std::string>& volumes);
-  /// Records which local bricks of these volumes are being emptied. Once such a brick has left its
-  /// volume, it runs until its clients have switched to the new graph, for a limited time.
+  /// Records the roles of the local bricks of these volumes. Once an emptied brick or a surplus
+  /// replica has left its volume, it runs until its clients have switched to the new graph, for a
+  /// limited time.
   void record_leaving(const std::vector<std::string>& volumes);
   /// At glusterd's startup: adopts or starts the bricks of started volumes, and stops those of
   /// other volumes. Suspends.
@@ -175,8 +177,12 @@ class Bricks : public ProcessSupervisor {
   Pool& pool_;
   CopyReader copy_reader_;
   std::function<bool(const Volume&)> gate_;
-  std::set<std::string> held_;     // deliberately not running although their volume is started
-  std::set<std::string> leaving_;  // see record_leaving()
+  std::set<std::string> held_;  // deliberately not running although their volume is started
+  struct Role {
+    bool is_decommissioned = false;
+    std::vector<Brick> set;
+  };
+  std::map<std::string, Role> last_roles_;  // see record_leaving()
   std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet
 };
 

@@ -34,7 +34,8 @@ Result<Json> removal_json(Graph& graph) {
   Getxattr ask{.loc = Loc::of(graph.inodes().root()), .name_ = std::string(seal::is_set.text)};
   TRY(const Getxattr::Reply reply, graph.top().fop(call, ask));
   const bool is_sealed = reply.dict.get_int(seal::is_set) == 1;
-  return Json{{"awaits_clients", is_sealed && !clients_of(graph).empty()}};
+  const bool has_clients = !clients_of(graph).empty();
+  return Json{{"awaits_clients", is_sealed && has_clients}, {"has_clients", has_clients}};
 }
 
 Json clients_json(const Graph& graph) {

@@ -1,7 +1,9 @@
 """No command gives up the last good copy of a file, and a lost copy never makes a stale one pass for good."""
 
 import errno
+import fcntl
 import os
+import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 
@@ -334,10 +336,16 @@ def an_active_snapshot_is_healed_and_then_survives_a_disk(box, kind):
     assert_complete(volume)
 
 
-def test_a_write_during_the_removal_of_a_replica_is_kept(box):
-    volume = create(box, "replica2")
-    node = volume.node
-    mount = node.mount(node, "vol")
+def keep_only_brick(volume, index):
+    others = [volume.brick_name(other) for other in range(len(volume.bricks)) if other != index]
+    return volume.node.gluster("volume", "remove-brick", "vol", "replica", "1", *others, "force", check=False)
+
+
+def write_during_the_removal_of_replicas(box, kind, keeps_running):
+    volume = create(box, kind)
+    node, client = volume.node, box.node(glusterd=False)
+    node.gluster("volume", "set", "vol", "network.ping-timeout", "3")
+    mount = client.mount(node, "vol")
     (mount / "file").write_bytes(b"old")
     sync_tree(mount.path)
     heal(volume)
@@ -345,16 +353,44 @@ def test_a_write_during_the_removal_of_a_replica_is_kept(box):
     hook.parent.mkdir(parents=True, exist_ok=True)
     hook.write_text('#!/bin/sh\ntouch "$0.waits"; while [ -e "$0.waits" ]; do sleep 0.1; done\n')
     hook.chmod(0o755)
-    lose_brick(volume, 1)
+    node.gluster("volume", "heal", "vol", "disable")
+    port = re.search(r"<port>(\d+)", node.gluster("volume", "status", "vol", volume.brick_name(1), "--xml").stdout)[1]
+    if not keeps_running:
+        lose_brick(volume, 1)
     with ThreadPoolExecutor() as pool:
-        words = ("volume", "remove-brick", "vol", "replica", "1", volume.brick_name(), "force")
-        removal = pool.submit(node.gluster, *words, check=False)
+        removal = pool.submit(keep_only_brick, volume, 1)
         wait_for("the hook", hook.with_suffix(".waits").exists)
+        client.run(["iptables", "-A", "OUTPUT", "-p", "tcp", "--dport", port, "-j", "DROP"])
         (mount / "file").write_bytes(NEWER)
         sync_tree(mount.path)
         hook.with_suffix(".waits").unlink()
     assert removal.result().returncode != 0
     assert (node.mount(node, "vol") / "file").read_bytes() == NEWER
+
+
+def test_a_write_during_the_removal_of_a_replica_is_kept(box):
+    write_during_the_removal_of_replicas(box, "replica2", keeps_running=False)
+
+
+@for_kinds("replica2", "replica3")
+def a_write_that_misses_the_remaining_replica_is_kept(box, kind):
+    write_during_the_removal_of_replicas(box, kind, keeps_running=True)
+
+
+@for_kinds("replica2", "replica3", "arbiter")
+def a_locked_file_stays_writable_while_replicas_are_removed(box, kind):
+    volume = create(box, kind)
+    mount = volume.node.mount(volume.node, "vol")
+    with open(mount / "file", "wb", buffering=0) as file, ThreadPoolExecutor() as pool:
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        removal, count = pool.submit(keep_only_brick, volume, 1), 0
+        while not removal.done():
+            count += file.write(b"x")
+            os.fsync(file.fileno())
+        assert removal.result().returncode == 0, removal.result().stderr
+        with open(volume.node.mount(volume.node, "vol") / "file", "r+b") as other:
+            assert other.read() == b"x" * count
+            expect_errno(errno.EAGAIN, fcntl.lockf, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def test_two_nodes_do_not_replace_bricks_of_one_set_at_once(box):
@@ -373,3 +409,12 @@ def test_two_nodes_do_not_replace_bricks_of_one_set_at_once(box):
     with ThreadPoolExecutor() as pool:
         assert any([outcome.returncode != 0 for outcome in pool.map(replace, (0, 1))])
     assert (nodes[2].mount(nodes[2], "vol") / "file").read_bytes() == NEWER
+
+
+def test_an_unreadable_index_does_not_make_a_good_brick_count_as_lost(box):
+    volume = create(box, "replica2")
+    fall_behind(volume)
+    index = volume.brick / ".glusterfs/indices/xattrop"
+    index.rename(index.with_name("aside"))
+    index.symlink_to(index.name)
+    assert "could not be read" in keep_only_brick(volume, 1).stderr

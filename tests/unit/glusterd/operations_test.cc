@@ -146,6 +146,10 @@ TEST_F(Operations, ShardingStaysOnWhileFilesAreInShards) {
          {error(op::volume_set, set("v", "features.shard", "off")), error(op::volume_reset, reset),
           error(op::volume_reset, {{"volname", "v"}, {"key", ""}, {"force", false}})})
       EXPECT_NE(why.find("has files in shards"), std::string::npos) << why;
+    const std::string directory = fs::path(shards).parent_path();
+    fs::rename(directory, directory + "-unmounted");
+    EXPECT_TRUE(error(op::volume_reset, reset).contains("cannot be read"));
+    fs::rename(directory + "-unmounted", directory);
     EXPECT_EQ(option("features.shard"), "on");
     data(op::volume_set, set("v", "user.note", "goes on"));
     data(op::volume_reset, {{"volname", "v"}, {"key", "features.shard"}, {"force", true}});
