@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <mutex>
 #include <set>
 #include <utility>
 
@@ -92,22 +93,43 @@ Result<std::string> VolumeTree::read_paths(const Iatt& object) {
 Result<std::optional<std::string>> VolumeTree::directory_path(const Gfid& gfid) {
   if (const auto known = directory_paths_.find(gfid); known != directory_paths_.end())
     return known->second;
-  TRY(const std::optional<Iatt> directory, find(gfid));
-  std::optional<std::string> path;
-  if (directory) {
-    Result<std::string> read = read_paths(*directory);
-    if (!read && !is_gone(read.error()))
-      return cannot("find the path of", "<gfid:" + gfid.text() + '>', read.error());
-    if (read) path = *std::move(read);
+  constexpr int attempts_max = 3;
+  const std::string object = "<gfid:" + gfid.text() + '>';
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    TRY(const std::optional<Iatt> directory, find(gfid));
+    Result<std::string> path = directory ? read_paths(*directory) : fail(Errno::noent);
+    if (is_gone(path)) return directory_paths_.emplace(gfid, std::nullopt).first->second;
+    if (!path) return cannot("find the path of", object, path.error());
+    TRY(const bool is_current, leads_to(*path, gfid));
+    if (is_current) return directory_paths_.emplace(gfid, *std::move(path)).first->second;
+    gfids_.clear();  // a parent may have been renamed
   }
-  return directory_paths_.emplace(gfid, std::move(path)).first->second;
+  // Heal has not yet given a replica the directory's name.
+  const std::lock_guard turn(searching_);
+  if (!directory_paths_.contains(gfid) && !has_searched_) {
+    TRY_VOID(walk(root(), [this](const Entry& entry) -> Result<Void> {
+      if (entry.is_directory) directory_paths_.emplace(entry.gfid, entry.path);
+      return Void{};
+    }));
+    has_searched_ = true;
+  }
+  return directory_paths_[gfid];
 }
 
-/// The separator can also be part of a name, so the paths of a file with links are verified.
+/// Checks a path that a brick has reported, because the brick may have missed a rename.
+Result<bool> VolumeTree::leads_to(const std::string& path, const Gfid& gfid) {
+  if (is_hidden(path)) return !path.starts_with(root_names::anonymous_prefix);
+  TRY(const std::optional<Gfid> found, resolve(path));
+  return found == gfid;
+}
+
+/// The separator can also be part of a name; such a path fails the check.
 std::vector<std::string> VolumeTree::paths(const Iatt& object) {
   const Result<std::string> text = read_paths(object);
   if (!text) return {};
-  if (object.nlink == 1 && !text->contains(paths_separator)) return {*text};
+  if (object.nlink == 1 && !text->contains(paths_separator) &&
+      leads_to(*text, object.gfid).value_or(false))
+    return {*text};
   std::set<std::string> found;
   for (std::size_t at = 0; at < text->size();) {
     const std::size_t end = std::min(text->find(paths_separator, at), text->size());

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/result.h"
+#include "core/sync.h"
 #include "core/xlator.h"
 #include "protocol/journal.h"
 
@@ -51,11 +52,14 @@ class VolumeTree {
 
  private:
   Result<std::optional<Iatt>> look_up(Loc loc);
+  Result<bool> leads_to(const std::string& path, const Gfid& gfid);
   Result<std::string> read_paths(const Iatt& object);
 
   Xlator& top_;
   std::map<Gfid, std::optional<std::string>> directory_paths_{{Gfid::root(), ""}};
   std::map<std::string, Gfid, std::less<>> gfids_;
+  Mutex searching_;
+  bool has_searched_ = false;  ///< directory_paths_ has all directories of the volume.
 };
 
 }  // namespace ashlar::journal

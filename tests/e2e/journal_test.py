@@ -10,6 +10,7 @@ import stat
 import time
 
 from e2e.monitoring_test import metrics, of_brick
+from e2e.snapshot_redundancy_test import lose_brick
 from lib import rebalance
 from lib.case import as_user, only_ashlar, timeout
 from lib.disks import FORMS, SHARDS
@@ -274,3 +275,24 @@ def test_the_guides_work_as_printed(box):
     site = Site(box)
     for page in ("quick-start", "incremental-backups", "audit"):
         site.follow(f"docs/guide/{page}.md")
+
+
+def test_paths_are_not_taken_from_a_replica_that_has_missed_a_rename(box):
+    heals = ("self-heal-daemon", "entry-self-heal", "metadata-self-heal", "data-self-heal")
+    volume, mount = start(box, "replica3", [(f"cluster.{heal}", "off") for heal in heals])
+    backup, names = Backup(volume), "abcdefgh"
+    for name in names:
+        (mount / name).mkdir()
+        (mount / name / "removed").touch()
+        (mount / name / "changed").touch()
+    lose_brick(volume, 0)
+    for name in names:
+        (mount / name).rename(mount / f"{name}-old")
+        shutil.copytree(mount / f"{name}-old", mount / name)
+    backup.update()
+    for name in names:
+        (mount / f"{name}-old/removed").unlink()
+        (mount / f"{name}-old/changed").write_text("new")
+    mount.unmount()
+    volume.start("force")
+    backup.update()

@@ -309,8 +309,7 @@ ReadReply Segments::read(const ReadRequest& request, std::int64_t now_s) const {
       std::uint64_t next = at.offset;
       const std::optional<Block> block = file.read_block(next);
       if (!block) return before(damage_in(segment, at, now_s));
-      // A block can hold the changes of the two seconds before its time.
-      if (block->time_s - 2 <= request.until_s) reply.records += block->records;
+      if (block->time_s - Block::span_s <= request.until_s) reply.records += block->records;
       at.offset = next;
       at.time_s = block->time_s;
     }

@@ -14,6 +14,8 @@ namespace ashlar::journal {
 
 /// The records that are written, checked and read as a unit.
 struct Block {
+  /// No change in a block is more than this much older than the block's time.
+  static constexpr std::int64_t span_s = 2;
   /// The records of all changes before this time are in this block or in earlier ones.
   std::int64_t time_s = 0;
   /// The changes before this time were on the disk, so a power loss cannot undo them.

@@ -102,7 +102,15 @@ void Writer::checkpoint() {
   is_synced_ = true;
 }
 
+/// A reader relies on the span of a block, and run() cannot keep it while it waits for the disk.
+void Writer::begin_record() {
+  const std::int64_t now_s = lane_.wall_time().sec;
+  if (now_s > block_ends_s_) seal();
+  if (buffer_bytes_ == 0) block_ends_s_ = now_s + Block::span_s;
+}
+
 void Writer::add(const NameChange& change) {
+  begin_record();
   const std::size_t before = names_.size();
   append_record(names_, change);
   ++records_;
@@ -110,6 +118,7 @@ void Writer::add(const NameChange& change) {
 }
 
 void Writer::add(const Gfid& gfid, std::uint64_t begin, std::uint64_t end, bool is_migration) {
+  begin_record();
   const auto [found, is_new] = objects_.try_emplace(gfid);
   ObjectChange& change = found->second;
   change.is_migration = change.is_migration && is_migration;
@@ -128,7 +137,7 @@ void Writer::added(std::size_t bytes) {
 
 void Writer::seal() {
   if (buffer_bytes_ == 0) return;
-  Block block{.time_s = lane_.wall_time().sec,
+  Block block{.time_s = std::min(lane_.wall_time().sec, block_ends_s_),
               .checkpoint_s = checkpoint_s_,
               .records = std::exchange(names_, {})};
   for (const auto& [gfid, change] : objects_) append_record(block.records, gfid, change);

@@ -54,6 +54,7 @@ class Writer {
  private:
   struct Job;
 
+  void begin_record();
   void added(std::size_t bytes);
   void seal();
   Result<Void> flush();
@@ -67,7 +68,8 @@ class Writer {
 
   std::string names_;
   std::unordered_map<Gfid, ObjectChange, GfidHash> objects_;
-  std::size_t buffer_bytes_ = 0;  ///< An upper bound for the encoded size of those two.
+  std::size_t buffer_bytes_ = 0;   ///< An upper bound for the encoded size of those two.
+  std::int64_t block_ends_s_ = 0;  ///< The latest time that the buffered records may get.
   std::deque<Block> sealed_;
   bool has_gap_ = true;
   bool is_synced_ = false;  ///< There has been no change since the last checkpoint.

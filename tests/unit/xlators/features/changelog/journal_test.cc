@@ -100,6 +100,20 @@ class JournalTest : public testing::Test {
   Cursor cursor;
 };
 
+TEST_F(JournalTest, ALateFlushDoesNotMoveAChangeOutOfAPeriod) {
+  run([&] {
+    const std::int64_t until_s = lane.wall_time().sec + 5;
+    for (const char* name : {"within", "after"}) {
+      add(name);
+      this_fiber::sleep_for(10s);
+    }
+    const ReadReply reply = writer->read({.cursor = cursor, .until_s = until_s}).value();
+    const Records records = decode_records(reply.records).value();
+    ASSERT_EQ(records.names.size(), 1U);
+    EXPECT_EQ(records.names[0].name.name, "within");
+  });
+}
+
 TEST_F(JournalTest, ContinuesWithoutAGapOnlyAfterACleanStop) {
   run([&] {
     add("a");
