@@ -109,8 +109,8 @@ class Leases final : public EveryFopXlator<Leases> {
   FileLeases& of(Inode& inode) { return inode.slots().get_or_make<FileLeases>(index()); }
 
   Result<Void> admit(const Owner& owner, const InodePtr& inode, Access access, bool may_wait);
-  Result<InodePtr> admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
-                                        bool may_wait = true);
+  Result<std::unique_ptr<FopInProgress>> admit_change_of_name(Call& call, const Owner& owner,
+                                                              const Loc& loc, bool may_wait = true);
   void recall(const InodePtr& inode);
   void await_release(const InodePtr& inode);
   Result<Void> take(const Owner& owner, const InodePtr& inode, LeaseType type);
@@ -157,11 +157,12 @@ Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access acc
   return Void{};
 }
 
-/// As admit, for the object that `loc` names. Returns its inode, or null if the name does not exist
-/// or no file has a lease. Suspends.
-Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, const Loc& loc,
-                                              bool may_wait) {
-  if (leased_.empty()) return InodePtr();
+/// As admit, for the object that `loc` names. The object gets no conflicting lease while the
+/// result exists, which is null if the name does not. Suspends.
+Result<std::unique_ptr<Leases::FopInProgress>> Leases::admit_change_of_name(Call& call,
+                                                                            const Owner& owner,
+                                                                            const Loc& loc,
+                                                                            bool may_wait) {
   InodePtr inode = loc.inode;
   if (!inode) {
     Lookup lookup{.loc = loc};
@@ -169,8 +170,9 @@ Result<InodePtr> Leases::admit_change_of_name(Call& call, const Owner& owner, co
     if (const Result<Lookup::Reply> found = next(call, lookup); found && found->stat.is_valid())
       inode = inodes().intern(found->stat);
   }
-  if (inode) TRY_VOID(admit(owner, inode, Access::change, may_wait));
-  return inode;
+  if (!inode) return nullptr;
+  TRY_VOID(admit(owner, inode, Access::change, may_wait));
+  return std::make_unique<FopInProgress>(*this, inode, owner, Access::change);
 }
 
 /// Content in a lookup's reply counts as a read. Without it, the client sends a read, which waits.
@@ -188,24 +190,24 @@ Result<Lookup::Reply> Leases::fop(Call& call, Lookup& op) {
 Result<Create::Reply> Leases::fop(Call& call, Create& op) {
   if (!applies_to(call, op.xdata)) return next(call, op);
   const Owner owner = owner_of(call, op.xdata);
-  if (!(op.flags & O_EXCL)) TRY_VOID(admit_change_of_name(call, owner, op.loc, may_wait(op)));
+  TRY(const auto existing,
+      op.flags& O_EXCL ? nullptr : admit_change_of_name(call, owner, op.loc, may_wait(op)));
   Result<Create::Reply> reply = next(call, op);
   if (reply) record_open(*reply->fd, owner, access_of_open(op.flags));
   return reply;
 }
 
 Result<Unlink::Reply> Leases::fop(Call& call, Unlink& op) {
-  if (applies_to(call, op.xdata))
-    TRY_VOID(admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
+  if (!applies_to(call, op.xdata)) return next(call, op);
+  TRY(const auto removed, admit_change_of_name(call, owner_of(call, op.xdata), op.loc));
   return next(call, op);
 }
 
 Result<Rename::Reply> Leases::fop(Call& call, Rename& op) {
-  if (applies_to(call, op.xdata)) {
-    const Owner owner = owner_of(call, op.xdata);
-    TRY_VOID(admit_change_of_name(call, owner, op.from));
-    TRY_VOID(admit_change_of_name(call, owner, op.to));
-  }
+  if (!applies_to(call, op.xdata)) return next(call, op);
+  const Owner owner = owner_of(call, op.xdata);
+  TRY(const auto renamed, admit_change_of_name(call, owner, op.from));
+  TRY(const auto replaced, admit_change_of_name(call, owner, op.to));
   return next(call, op);
 }
 

@@ -83,6 +83,12 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
     if (op.flock.type != Flock::unlock) contents_.expire_all(lane().now());
     return reply;
   }
+  /// The holder of a lease gets no recall for a change that preceded the grant.
+  Result<Lease::Reply> fop(Call& call, Lease& op) override {
+    Result<Lease::Reply> reply = next(call, op);
+    contents_.expire_all(lane().now());
+    return reply;
+  }
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {

@@ -250,6 +250,23 @@ TEST_F(LeasesTest, BindsWhatReadsAndWhatChanges) {
       {{"lease-lock-recall-timeout", "1"}});
 }
 
+TEST_F(LeasesTest, RefusesALeaseWhileAnotherClientChangesTheName) {
+  with_leases([&] {
+    const FdPtr own = *open('a', O_RDWR);
+    const Loc named = Loc::of(inode(1, S_IFDIR), "name");
+    const auto during = [&]<class F>(const F& op) {
+      child->on<F>([&](Call&, F&) {
+        EXPECT_EQ(lease('a', set, rd), Answer(Errno::perm));
+        return typename F::Reply{};
+      });
+      EXPECT_EQ(outcome('b', op), Errno::ok);
+    };
+    during(Unlink{.loc = named});
+    during(Rename{.from = named, .to = named});
+    EXPECT_EQ(lease('a', set, rd), Answer(rd));
+  });
+}
+
 TEST_F(LeasesTest, TellsOthersNoContentWithALookup) {
   with_leases([&] {
     const FdPtr fd = *open('a', O_RDWR);

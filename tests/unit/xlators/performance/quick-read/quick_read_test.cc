@@ -162,6 +162,17 @@ TEST_F(QuickReadTest, WhoTakesALockReadsAnew) {
   });
 }
 
+TEST_F(QuickReadTest, ALeaseExpiresTheCache) {
+  with_file({}, [&] {
+    ASSERT_TRUE(lookup());
+    child->on<Lease>([](Call&, Lease&) { return Lease::Reply{}; });
+    change("written before the grant");
+    fd = FdPtr(new Fd(inode(number), O_RDWR));
+    ASSERT_TRUE(send(call, Lease{.loc = Loc::of(fd->inode())}));
+    EXPECT_EQ(send(call, Read{.fd = fd, .size = 100})->data.to_string(), data);
+  });
+}
+
 TEST_F(QuickReadTest, ReadsShareTheBytes) {
   with_file({}, [&] {
     ASSERT_TRUE(lookup());
