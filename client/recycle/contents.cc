@@ -25,6 +25,12 @@ Result<Contents> Contents::read(const Directory& mount, uid_t uid) {
     if (const Result<Void> done = contents.read_hour(hour, progress);
         !done && done.error() != Errno::noent)  // it has just expired
       return std::unexpected(done.error());
+  for (Item& item : contents.items_) {
+    const auto found = contents.long_names_.find({item.entry.time_ns, item.entry.parent});
+    if (found == contents.long_names_.end()) continue;
+    item.entry.name = found->second.entry.name;
+    item.long_name = found->second.hour + "/" + found->second.name;
+  }
   std::ranges::sort(contents.items_, {},
                     [](const Item& item) { return std::tie(item.entry.time_ns, item.entry.kind); });
   for (const Item& item : contents.items_)
@@ -44,8 +50,6 @@ Result<Void> Contents::read_hour(const std::string& hour, Progress& progress) {
   TRY(const Gfid gfid, directory.gfid());
   if (!is_bin(gfid)) return Void{};
   TRY(std::vector<std::string> names, directory.names());
-  std::map<std::uint64_t, Item> long_names;
-  const std::size_t first = items_.size();
   for (std::string& name : names) {
     progress.step();
     std::optional<Entry> entry = Entry::parse(name);
@@ -62,16 +66,9 @@ Result<Void> Contents::read_hour(const std::string& hour, Progress& progress) {
       item.entry.name = item.record.name;
     }
     if (item.entry.kind == Entry::Kind::name)
-      long_names[item.entry.time_ns] = std::move(item);
+      long_names_[{item.entry.time_ns, item.entry.parent}] = std::move(item);
     else
       items_.push_back(std::move(item));
-  }
-  for (std::size_t i = first; i < items_.size(); ++i) {
-    Item& item = items_[i];
-    const auto found = long_names.find(item.entry.time_ns);
-    if (found == long_names.end()) continue;
-    item.entry.name = found->second.entry.name;
-    item.long_name = found->second.name;
   }
   return Void{};
 }

@@ -21,7 +21,7 @@ struct Item {
   Record record;          ///< Of a directory or a hard link.
   std::string hour;       ///< The directory in the user's bin.
   std::string name;       ///< The name there.
-  std::string long_name;  ///< The name of the record that has a file's long name, if any.
+  std::string long_name;  ///< HOUR/NAME of the record that has a file's long name, if any.
   /// Where it belongs, from the volume's root. Begins with "/?GFID" if that directory is unknown.
   std::string path;
   bool is_orphan = false;  ///< The path begins like that.
@@ -72,6 +72,8 @@ class Contents {
   Directory bin_;
   uid_t uid_;
   std::deque<Item> items_;
+  /// By time and parent. Such a record can be in another hour than its file.
+  std::map<std::pair<std::uint64_t, Gfid>, Item> long_names_;
   std::map<Gfid, const Item*> removals_;
   std::map<Gfid, Parent> parents_;
   std::size_t unreadable_ = 0;

@@ -30,6 +30,7 @@
 #include "client/recycle/restore.h"
 #include "client/recycle/system.h"
 #include "core/units.h"
+#include "protocol/recycle/restore.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -244,12 +245,11 @@ Restore::Counts remove_entries(const Place& place, const Contents& contents, con
   for (const Item* item : items) {
     progress.step();
     if (item->is_directory() && children[item->record.stat.gfid] != 0) continue;
-    const auto remove = [&](const std::string& name) {
-      const std::string path = item->hour + "/" + name;
-      return name.empty() || ::unlinkat(contents.bin().fd(), path.c_str(), 0) == 0 ||
+    const auto remove = [&](const std::string& path) {
+      return path.empty() || ::unlinkat(contents.bin().fd(), path.c_str(), 0) == 0 ||
              errno == ENOENT;
     };
-    if (remove(item->name) && remove(item->long_name)) {
+    if (remove(item->hour + "/" + item->name) && remove(item->long_name)) {
       --children[item->entry.parent];
       ++(item->is_directory() ? counts.directories : counts.files);
     } else {
@@ -272,8 +272,19 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
       return fail(Errno::xdev, {}, "--to must name a directory on the same mount");
     TRY(plan.elsewhere, Directory::open_or_create(request.to));
   }
-  const Restore::Counts counts = Restore(place.mount, contents, std::move(plan))
-                                     .run(request.has_since ? items : runs_of(items).back());
+  std::vector<Items> runs = request.has_since ? std::vector<Items>{items} : runs_of(items);
+  // The record of a restored directory stays while older entries need it, and must not hide them.
+  const auto is_restored = [&](const Item* item) {
+    const Result<Directory> now = place.mount.child(item->path);
+    const Result<Gfid> gfid = now ? now->gfid() : Gfid::null();
+    return item->is_directory() && gfid && is_same_lineage(*gfid, item->record.stat.gfid);
+  };
+  Items chosen;
+  for (bool is_done = false; !is_done; runs.pop_back()) {
+    chosen.insert(chosen.begin(), runs.back().begin(), runs.back().end());
+    is_done = runs.size() == 1 || !std::ranges::all_of(runs.back(), is_restored);
+  }
+  const Restore::Counts counts = Restore(place.mount, contents, std::move(plan)).run(chosen);
   // A later restore would use these records again, and bring back old names and modes.
   const std::size_t leftovers = remove_entries(place, contents, counts.restored).failures;
   fmt::print("restored {}\n", counted(counts.files, counts.directories));

@@ -328,3 +328,16 @@ def test_purge_does_not_follow_a_symbolic_link(box):
     for name in ("data", "data/"):
         assert "symbolic link" in recycle(mount, "purge", "--yes", f"{mount.path}/{name}", check=False).stderr
     assert "/store/precious" in listed(mount)
+
+
+@timeout(180)
+def test_a_repeated_restore_reaches_a_file_from_early_in_a_long_deletion(box):
+    _, mount = with_bin(box)
+    (mount / "top").mkdir()
+    (mount / "top/early").write_text("early")
+    (mount / "top/early").unlink()
+    time.sleep(61)
+    (mount / "top").rmdir()
+    for _ in range(2):
+        recycle(mount, "restore", mount / "top")
+    assert (mount / "top/early").read_text() == "early"
