@@ -92,7 +92,8 @@ Outcome<std::string> Volume::read(const std::string& path) const {
 }
 
 Outcome<Void> Volume::make_directory(const std::string& path) const {
-  if (::glfs_mkdir(instance_, path.c_str(), 0700) != 0 && errno != EEXIST)
+  TRY(const bool exists, has_directory(path));  // a full brick refuses even an existing name
+  if (!exists && ::glfs_mkdir(instance_, path.c_str(), 0700) != 0 && errno != EEXIST)
     return cannot("create", path);
   return sync_directory(parent_of(path));
 }

@@ -112,7 +112,7 @@ std::unexpected<Status> mark_failed(const Entry& snapshot, Record record, const 
   if (cause.is_temporary()) return std::unexpected(cause);
   record.state = Record::State::failed;
   const bool is_marked =
-      snapshot.store.reset_data(snapshot.kind, snapshot.name) && snapshot.update(record);
+      snapshot.store.remove_data(snapshot.kind, snapshot.name) && snapshot.update(record);
   return refuse(is_marked ? Code::internal : Code::unavailable, cause.message);
 }
 

@@ -150,6 +150,7 @@ Outcome<std::optional<Record>> Store::read(Kind kind, const std::string& entry) 
 Outcome<Void> Store::create(Kind kind, const std::string& entry, const Record& record) const {
   TRY(const std::shared_ptr<Volume> volume, connect());
   TRY_VOID(volume->find_directory(place_.directory));
+  TRY_VOID(volume->make_directory(path_of("deleted")));  // a deletion must need no space
   TRY_VOID(volume->make_directory(path_of(directory_of(kind))));
   TRY_VOID(volume->make_directory(entry_path(kind, entry)));
   return update(kind, entry, record);
@@ -167,6 +168,12 @@ Outcome<std::shared_ptr<Volume>> Store::reset_data(Kind kind, const std::string&
   TRY_VOID(move_to_deleted(*volume, data_path(kind, entry), entry));
   TRY_VOID(volume->make_directory(data_path(kind, entry)));
   return volume;
+}
+
+Outcome<Void> Store::remove_data(Kind kind, const std::string& entry) const {
+  TRY(const std::shared_ptr<Volume> volume, connect());
+  TRY(const bool exists, volume->has_directory(data_path(kind, entry)));
+  return exists ? remove_tree(*volume, entry_path(kind, entry), "data") : Void{};
 }
 
 Outcome<Void> Store::discard(Kind kind, const std::string& entry) const {

@@ -85,6 +85,8 @@ class Store {
   Outcome<Void> update(Kind kind, const std::string& entry, const Record& record) const;
   /// Replaces `data` with an empty directory, and returns the volume.
   Outcome<std::shared_ptr<Volume>> reset_data(Kind kind, const std::string& entry) const;
+  /// Removes `data`, and returns when its space is free.
+  Outcome<Void> remove_data(Kind kind, const std::string& entry) const;
   /// Moves the entry to `deleted`, if it exists.
   Outcome<Void> discard(Kind kind, const std::string& entry) const;
 

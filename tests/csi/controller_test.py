@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import csi, provisioner, quota
 from lib.csi import MIB, Site, capability, refusal, repeated
+from lib.shell import run, wait_for
 from lib.volume import Volume
 
 BLOCK = {"block": {}, "access_mode": {"mode": csi.WRITER}}
@@ -262,3 +263,13 @@ def test_a_bad_command_line_or_configuration_is_named(box):
         config.write_text(text)
         ended = host.run([host.product.program("ashlar-csi"), *words], check=False)
         assert ended.returncode == status and cause in ended.stderr, (words, text, ended.stderr)
+
+
+def test_a_claim_can_be_deleted_on_a_full_volume(box):
+    site = Site(Volume.create(box.node()))
+    claim = site.controller.create("claim")
+    probes = (site.cached_path(claim) / str(number) for number in range(10000))
+    site.volume.set("storage.reserve", "99.9999")
+    wait_for("a full volume", lambda: "No space" in run(["mkdir", next(probes)], check=False).stderr)
+    site.controller.delete(claim)
+    assert site.entries() == []
