@@ -157,6 +157,7 @@ static void changes_of_ranges_follow_the_open_flags(void **state) {
   assert_errno(EBADF, glfs_ftruncate(path, 0, NULL, NULL));
   assert_errno(EBADF, glfs_discard(path, 0, 4));
   const int is_zeroed = glfs_zerofill(log, 2, 2) == 0; /* not every file system can do it */
+  assert_true(is_zeroed || errno == EOPNOTSUPP);
   assert_string_equal(text_of(fs, "kept"), is_zeroed ? "da" : "data");
   assert_int_equal(glfs_lseek(log, 0, SEEK_END), 4);
   assert_ok(glfs_close(path));
