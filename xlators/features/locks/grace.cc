@@ -19,6 +19,10 @@ using lock_keys::posix_locks_xattr;
 
 namespace {
 
+/// Ends the xattr if no lock was reclaimed. The revocations before it must outlast further
+/// restarts.
+constexpr std::string_view idle_suffix = " idle";
+
 struct ConnectionReceipt final : Slot {
   LockReceipts::Receipt receipt = 0;
 };
@@ -29,33 +33,37 @@ Result<Void> Locks::begin_grace() {
   Call own = own_call();
   Getxattr get{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
   const Result<Getxattr::Reply> found = next(own, get);
-  receipts_.load(found ? found->dict.get_bytes(posix_locks_xattr).value_or("") : "",
-                 static_cast<std::uint32_t>(lane().wall_time().sec));
-  if (!found && found.error() == Errno::nodata) return Void{};
+  const std::string_view saved = found ? found->dict.get_bytes(posix_locks_xattr).value_or("") : "";
+  receipts_.load(saved, static_cast<std::uint32_t>(lane().wall_time().sec));
+  if (found ? saved.ends_with(idle_suffix) : found.error() == Errno::nodata) return Void{};
   if (!found)
     log_.warning("cannot read {}; new POSIX locks wait {} s while old ones are reclaimed: {}",
                  posix_locks_xattr.text, grace / std::chrono::seconds(1),
                  ashlar::describe(found.error()));
-  has_grace_xattr_ = found.has_value();
   grace_ends_ = lane().now() + grace;
-  nursery_.spawn([this] { end_grace(); });
+  if (found) nursery_.spawn([this, state = std::string(saved)] { end_grace(state); });
   return Void{};
 }
 
-void Locks::end_grace() {
+void Locks::end_grace(const std::string& saved) {
   if (this_fiber::sleep_until(grace_ends_) == Wake::canceled) return;
-  if (has_granted_posix_ || !has_grace_xattr_) return;
+  const std::scoped_lock one_at_a_time(saving_receipts_);
+  if (has_granted_posix_) return;
   // No client has reclaimed a lock. The next lock that is granted sets the xattr again.
-  has_grace_xattr_ = false;
   Call own = own_call();
-  Removexattr remove{.loc = Loc::of(inodes().root()), .name_ = std::string(posix_locks_xattr.text)};
-  if (auto removed = next(own, remove); !removed)
-    log_.warning("cannot remove {}; the next start has a needless grace period: {}",
-                 posix_locks_xattr.text, ashlar::describe(removed.error()));
+  Setxattr set{.loc = Loc::of(inodes().root())};
+  set.dict.set_bytes(posix_locks_xattr, saved + std::string(idle_suffix));
+  if (auto stored = next(own, set); !stored)
+    log_.warning("cannot store {}; the next start has a needless grace period: {}",
+                 posix_locks_xattr.text, ashlar::describe(stored.error()));
 }
 
 Errno Locks::wait_for_reclaims(const Lk& op) {
-  if (lane().now() >= grace_ends_ || op.xdata.contains(keys::lock_reclaim)) return Errno::ok;
+  return op.xdata.contains(keys::lock_reclaim) ? Errno::ok : wait_for_reclaims();
+}
+
+Errno Locks::wait_for_reclaims() {
+  if (lane().now() >= grace_ends_) return Errno::ok;
   return this_fiber::sleep_until(grace_ends_) == Wake::canceled ? Errno::intr : Errno::ok;
 }
 

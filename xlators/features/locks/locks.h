@@ -241,9 +241,10 @@ class Locks final : public EveryFopXlator<Locks> {
 
   /// Starts the grace period if the previous process granted POSIX locks. Suspends.
   Result<Void> begin_grace();
-  void end_grace();
+  void end_grace(const std::string& saved);
   /// ok or intr. Suspends.
   Errno wait_for_reclaims(const Lk& op);
+  Errno wait_for_reclaims();
   /// Records a granted lock for the next process, and adds its receipt to the reply. May suspend.
   void record_for_restart(const Call& call, const Lk& op, const PosixLock& lock, Dict& reply);
   /// Watches the locks of a connection that has ended.
@@ -336,7 +337,6 @@ class Locks final : public EveryFopXlator<Locks> {
   ClientLockCounts range_lock_counts_;
   bool revoker_runs_ = false;
   Nanos grace_ends_{0};
-  bool has_grace_xattr_ = false;  ///< The brick's root has trusted.ashlar.posix-locks.
   bool has_granted_posix_ = false;
   ChangeOrder change_order_;
   LockHistory history_;

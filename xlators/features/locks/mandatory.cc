@@ -33,6 +33,7 @@ Errno Locks::admit(const Call& call, const Io& io) {
   if (!has_mandatory_locking() || call.is_internal() || !io.inode) return Errno::ok;
   const std::optional<ByteRange> range = range_of(io.offset, io.size);
   if (!range) return Errno::ok;
+  if (const Errno waited = wait_for_reclaims(); waited != Errno::ok) return waited;
   const PosixLock wanted{.holder = Holder::of(call), .range = *range, .is_write = io.is_write};
   const Result<bool> needs_lock = is_enforced(*io.inode);
   if (!needs_lock) return needs_lock.error().code;
@@ -138,6 +139,7 @@ Result<CopyFileRange::Reply> Locks::fop(Call& call, CopyFileRange& op) {
 Result<Open::Reply> Locks::fop(Call& call, Open& op) {
   const bool truncates = (op.flags & O_TRUNC) != 0 && op.loc.inode;
   if (truncates && has_mandatory_locking() && !call.is_internal()) {
+    if (const Errno waited = wait_for_reclaims(); waited != Errno::ok) return raise(waited);
     InodeLocks* locks = find_locks(*op.loc.inode);
     if (locks && locks->posix.has_mandatory()) return raise(Errno::again);
   }

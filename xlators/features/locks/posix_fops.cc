@@ -58,7 +58,7 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
   const Result<ByteRange> range = ByteRange::of_posix(op.flock.start, op.flock.len);
   if (!range) return raise(range.error().code);
   if (op.xdata.contains(lock_keys::tests_io)) {
-    // Without an fd, admit() does not wait.
+    // Without an fd, admit() waits for no lock.
     const Errno outcome =
         admit(call, {.inode = inode_of(op.fd),
                      .offset = static_cast<std::uint64_t>(range->start),

@@ -1,4 +1,6 @@
 // POSIX locks after a restart of the brick.
+#include <fcntl.h>
+
 #include "protocol/lock_keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 
@@ -27,13 +29,8 @@ class GraceTest : public LocksTest {
         return Setxattr::Reply{};
       });
       child->on<Fsyncdir>([](Call&, Fsyncdir&) { return Fsyncdir::Reply{}; });
-      child->on<Removexattr>([this](Call&, Removexattr& op) -> Result<Removexattr::Reply> {
-        EXPECT_EQ(op.name_, mark);
-        marked = false;
-        return Removexattr::Reply{};
-      });
     };
-    with_locks([this, body = std::move(body)] {
+    with_locks(options, [this, body = std::move(body)] {
       fd = open();
       body();
       waiters.join();
@@ -60,6 +57,7 @@ class GraceTest : public LocksTest {
     return XlatorTest::send(call, std::move(op));
   }
 
+  OptionMap options;
   bool marked = false;
   std::string value = "1";  ///< As earlier releases wrote it.
   FdPtr fd;
@@ -85,13 +83,24 @@ TEST_F(GraceTest, AStrangerWaitsUntilTheHolderIsBack) {
   });
 }
 
-TEST_F(GraceTest, TheMarkGoesWhenNobodyComesBack) {
+TEST_F(GraceTest, NoGracePeriodFollowsOneInWhichNobodyCameBack) {
+  with_brick(true, [&] { this_fiber::sleep_for(seconds(6)); });
+  with_brick(true, [&] { EXPECT_EQ(try_lock(bob)->outcome, Errno::ok); });
+  with_brick(true, [&] { EXPECT_EQ(try_lock(alice)->outcome, std::nullopt); });
+}
+
+TEST_F(GraceTest, AMandatoryLockBlocksIoBeforeItIsReclaimed) {
+  options["mandatory-locking"] = "forced";
   with_brick(true, [&] {
+    const auto bobs =
+        start([&] { return code(send(call_of(bob), Truncate{.loc = Loc::of(fd->inode())})); });
+    const auto carols = start([&] {
+      return code(send(call_of(carol), Open{.loc = Loc::of(fd->inode()), .flags = O_TRUNC}));
+    });
+    EXPECT_EQ(reclaim(alice), Errno::ok);
     this_fiber::sleep_for(seconds(6));
-    EXPECT_FALSE(marked);
-    auto bobs = try_lock(bob);
-    EXPECT_EQ(bobs->outcome, Errno::ok);
-    EXPECT_TRUE(marked);
+    EXPECT_EQ(bobs->outcome, Errno::again);
+    EXPECT_EQ(carols->outcome, Errno::again);
   });
 }
 
@@ -104,6 +113,7 @@ TEST_F(GraceTest, ARestartDoesNotHideThatAnotherOwnerHasHadALock) {
     graph->client_gone(*carol);
     take(bob, 0);
   });
+  with_brick(true, [&] { this_fiber::sleep_for(seconds(6)); });
   with_brick(true, [&] {
     EXPECT_EQ(reclaim(alice, alices), Errno::again);
     EXPECT_EQ(reclaim(carol, carols), Errno::ok);
