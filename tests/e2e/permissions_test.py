@@ -234,3 +234,25 @@ def test_an_open_file_of_mode_000_survives_a_restart_of_a_brick_that_squashes_ro
         os.ftruncate(fd, 3)
         assert os.pread(fd, 10, 0) == b"aft"
         os.close(fd)
+
+
+def test_a_brick_does_not_remember_the_gid_of_one_process_as_a_group_of_its_user(box):
+    _, mount = box.mounted_volume(volume_options=[("server.manage-gids", "on")])
+    make(mount / "of-staff", 0, STAFF, 0o660)
+    for gid, status in ((STAFF, 0), (65534, 1)):
+        identity = ["setpriv", "--reuid=nobody", f"--regid={gid}", f"--groups={STAFF}"]
+        assert run([*identity, "truncate", "-s1", mount / "of-staff"], check=False).returncode == status
+
+
+def test_a_file_that_is_open_for_writing_stays_readable_on_a_read_only_volume(box):
+    volume, mount = box.mounted_volume()
+    with open(mount / "file", "w+b", buffering=0) as file:
+        file.write(bytes(1 << 20))
+        os.fsync(file.fileno())
+        volume.set("features.read-only", "on")
+        volume.kill_brick()
+        volume.restart_brick()
+        wait_for("the reconnect", mount.is_ready)
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        assert os.pread(file.fileno(), 4, 1 << 19) == bytes(4)
+        expect_errno(errno.EROFS, file.truncate, 0)

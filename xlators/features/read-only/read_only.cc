@@ -5,8 +5,10 @@
 //           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop that adds zero only
 //           reads, and passes because replicate's reads need it.
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "core/xlator.h"
+#include "protocol/caller_flags.h"
 #include "protocol/fops/effects.h"
 
 namespace ashlar {
@@ -32,7 +34,7 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
   Result<typename F::Reply> every(Call& call, F& op) {
     // With this pid a client prepares the recycle bin for a user's deletion.
     const bool is_for_user = !call.is_internal() || call.pid == pids::trash;
-    if (options_.read_only && is_for_user && modifies(op)) return raise(Errno::rofs);
+    if (options_.read_only && is_for_user && modifies(call, op)) return raise(Errno::rofs);
     return next(call, op);
   }
 
@@ -43,8 +45,14 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
 
  private:
   template <class F>
-  static bool modifies(const F& op) {
-    if constexpr (std::same_as<F, Open>) return opens_for_change(op.flags);
+  static bool modifies(const Call& call, const F& op) {
+    // A client that reconnects reopens its files as housekeeping, to read them and keep their
+    // locks.
+    if constexpr (std::same_as<F, Open>)
+      return opens_for_change(
+          caller_flags::has(call, caller_flags::housekeeping) ? op.flags & O_TRUNC : op.flags);
+    // Disperse checks a write-only open in this way.
+    if constexpr (std::same_as<F, Access>) return (op.mask & W_OK) != 0;
     return is_change(op) || std::same_as<F, Icreate>;
   }
 

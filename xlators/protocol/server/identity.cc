@@ -14,7 +14,7 @@ constexpr std::int32_t pid_nfs = 1;
 constexpr std::int32_t exempt_pids[] = {pids::no_root_squash, pids::gsyncd,      pids::rebalance,
                                         pids::self_heal,      pids::quota_mount, pids::translator};
 
-std::vector<std::uint32_t> look_up(std::uint32_t uid, std::uint32_t gid) {
+std::vector<std::uint32_t> look_up(std::uint32_t uid) {
   return offload([&] {
     std::vector<char> text(16 * 1024);
     passwd user{};
@@ -23,9 +23,9 @@ std::vector<std::uint32_t> look_up(std::uint32_t uid, std::uint32_t gid) {
     int count = static_cast<int>(groups.size());
     if (::getpwuid_r(uid, &user, text.data(), text.size(), &found) != 0 || !found)
       return std::vector<std::uint32_t>{};
-    if (::getgrouplist(user.pw_name, gid, groups.data(), &count) < 0) {
+    if (::getgrouplist(user.pw_name, user.pw_gid, groups.data(), &count) < 0) {
       groups.resize(static_cast<std::size_t>(count));
-      if (::getgrouplist(user.pw_name, gid, groups.data(), &count) < 0) count = 0;
+      if (::getgrouplist(user.pw_name, user.pw_gid, groups.data(), &count) < 0) count = 0;
     }
     return std::vector<std::uint32_t>(groups.begin(), groups.begin() + count);
   });
@@ -51,7 +51,7 @@ void GroupCache::set_groups(Call& call, Seconds timeout) {
     call.groups = found->second.groups;
     return;
   }
-  call.groups = look_up(call.uid, call.gid);
+  call.groups = look_up(call.uid);
   if (known_.size() >= users_max) known_.clear();
   known_[call.uid] = {.groups = call.groups, .expires = now + std::chrono::seconds(timeout.count)};
 }
