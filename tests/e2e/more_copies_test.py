@@ -2,11 +2,15 @@
 whatever they had open before."""
 
 import os
+import subprocess
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
+from e2e.last_copy_test import heal
 from lib.case import quick
+from lib.kinds import create, for_kinds
+from lib.shell import wait_for
 
 AFTERWARDS_S = 3
 TEXT = "x" * 1000
@@ -151,3 +155,29 @@ def test_cached_names_can_be_changed_before_heal_has_copied_them(box):
     for name, (_, expected) in changes.items():
         assert sorted(os.listdir(mount / name)) == expected.split(), name
     assert (mount / "replace/old").read_text() == (mount / "move/sub/f").read_text() == "f"
+
+
+@for_kinds("single", "replica2")
+def new_replicas_get_changes_that_arrive_after_heal(box, kind):
+    volume, client = create(box.node(), kind), box.node(glusterd=False)
+    mount = client.mount(volume.node, "vol")
+    (mount / "file").write_text("old")
+    (mount / "other").write_text("old")
+    new = [volume.brick.with_name(f"new{number}") for number in range(3 - len(volume.bricks))]
+    delay = ["INPUT", "-s", client.address, "-j", "DROP"]
+    script = 'exec 3<>file 4<other; echo; read go; printf new >&3; chmod 600 /dev/fd/4; sync file'
+    writer = subprocess.Popen(["sh", "-c", script], cwd=mount.path, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    writer.stdout.readline()
+    time.sleep(2)  # the locks of the first writes end
+    volume.node.run(["iptables", "-A", *delay])
+    writer.stdin.close()
+    names = [f"{volume.node.address}:{path}" for path in new]
+    volume.node.gluster("volume", "add-brick", "vol", "replica", "3", *names, "force")
+    wait_for("the first heal", lambda: (new[0] / "file").exists() and (new[0] / "file").read_text() == "old")
+    volume.node.run(["iptables", "-D", *delay])
+    assert writer.wait(60) == 0
+    volume.bricks = [*volume.bricks, *new]
+    volume.node.gluster("volume", "heal", "vol")
+    heal(volume)
+    for path in new:
+        assert ((path / "file").read_text(), (path / "other").stat().st_mode & 0o777) == ("new", 0o600)

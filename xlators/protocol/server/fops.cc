@@ -198,6 +198,21 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
          (sender != own_process && session.is_trusted);
 }
 
+/// Records a change for the replicas that the client's graph lacks.
+template <class F>
+Result<Void> blame_added_replicas(Server& server, const Session& session, const Call& call,
+                                  const F& op, const typename F::Reply& reply) {
+  if (!server.added_replicas().is_late(session)) return Void{};
+  Effects effects = effects_of(op);
+  InodePtr file;
+  if constexpr (AnyOf<F, Create, Put>) {  // these can truncate or fill a file that heal has copied
+    file = server.inodes().intern(reply.stat);
+    effects.object = file.get();
+    effects.data = Effects::Range::of(0);
+  }
+  return server.added_replicas().blame(session, call, effects);
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
@@ -258,6 +273,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   }
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
+  if constexpr (ChangesObject<F> || ChangesNames<F>)
+    TRY_VOID(blame_added_replicas(server, session, call, op, *outcome));
   if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);

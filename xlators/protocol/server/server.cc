@@ -168,6 +168,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   tls_ = tls;
   const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
+  added_replicas_.follow(before.place, options_.place);
   follow_generation(before.generation);
   disconnect_misplaced_clients();
   enforce_rules();
@@ -204,6 +205,7 @@ void Server::check_sessions_again() {
     auto* session = connection->state<Session>();
     if (!session || session->is_lost) continue;
     if (authorize(*connection, *session, auth_name(*session->brick))) continue;
+    if (!connection->is_open()) continue;  // the session has ended meanwhile
     log_.warning("client {} from {} is not allowed any more, disconnecting", session->client->uid(),
                  connection->peer().text);
     post_client_event("CLIENT_AUTH_REJECT", *connection, *session);

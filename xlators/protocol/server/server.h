@@ -15,6 +15,7 @@
 #include "rpc/server.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/options.h"
+#include "xlators/protocol/server/added_replicas.h"
 #include "xlators/protocol/server/auth.h"
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/options.h"
@@ -101,6 +102,7 @@ class Server final : public Xlator,
   Result<Ipc::Reply> serve_check(Call& call, Ipc& op);
   /// Answers late_clients::query_ipc.
   Ipc::Reply find_late_client(const Ipc& query);
+  const AddedReplicas& added_replicas() const { return added_replicas_; }
   StallWatch& stall_watch() { return stall_watch_; }
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }
@@ -177,6 +179,7 @@ class Server final : public Xlator,
   RequestLog request_log_;
   std::string volume_id_;
   std::string boot_id_;
+  AddedReplicas added_replicas_;
   std::string overdue_generation_;  ///< See generation::overdue.
   /// The number of sessions for each Session::identity. A session counts until its last call ends.
   std::map<std::string, int> identities_;

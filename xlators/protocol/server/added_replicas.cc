@@ -1,0 +1,69 @@
+// Finds the replicas that a session lacks, and raises their pending counters.
+#include "xlators/protocol/server/added_replicas.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "protocol/caller_flags.h"
+#include "protocol/fops/gone.h"
+
+namespace ashlar::server {
+namespace {
+
+/// Leaves out a thin arbiter, which has no files.
+std::set<std::string> replicas_in(std::string_view place) {
+  constexpr std::string_view label = "afr-pending-xattr ";
+  std::set<std::string> names;
+  const std::size_t start = place.find(label);
+  if (start == std::string_view::npos) return names;
+  std::string_view list = place.substr(start + label.size());
+  list = list.substr(0, list.find_first_of(" ;"));
+  if (place.contains(" and thin-arbiter")) list = list.substr(0, list.rfind(','));
+  for (const auto name : std::views::split(list, ',')) names.emplace(name.begin(), name.end());
+  return names;
+}
+
+/// Clients before 0.4.0 do not name their bricks.
+bool lacks(const Session& session, std::string_view replica) {
+  return !session.graph_bricks.empty() &&
+         std::ranges::none_of(std::views::split(session.graph_bricks, ' '),
+                              [&](const auto& name) { return std::string_view(name) == replica; });
+}
+
+}  // namespace
+
+void AddedReplicas::follow(std::string_view before, std::string_view after) {
+  const std::set<std::string> old = replicas_in(before), current = replicas_in(after);
+  std::erase_if(names_, [&](const std::string& name) { return !current.contains(name); });
+  for (const std::string& name : current)
+    if (!old.contains(name)) names_.insert(name);
+}
+
+bool AddedReplicas::is_late(const Session& session) const {
+  return std::ranges::any_of(names_, [&](const std::string& name) { return lacks(session, name); });
+}
+
+Result<Void> AddedReplicas::blame(const Session& session, const Call& call,
+                                  const Effects& effects) const {
+  const auto add = [&](Inode* object, bool data, bool metadata, bool entries) -> Result<Void> {
+    if (object == nullptr || !(data || metadata || entries)) return Void{};
+    std::string counters;
+    for (const bool counts : {data, metadata, entries})
+      counters.append(3, '\0').push_back(counts ? '\1' : '\0');
+    Xattrop op{.loc = Loc::of(InodePtr(object)), .flags = XattropFlags::add32};
+    for (const std::string& name : names_)
+      if (lacks(session, name)) op.dict.set_bytes(DictKey("trusted.afr." + name), counters);
+    Call own = caller_flags::for_housekeeping(call);
+    TRY_VOID(unless_gone(session.brick->fop(own, op)));
+    return Void{};
+  };
+  // A write can carry a change of attributes.
+  const bool has_data = effects.data.has_value();
+  TRY_VOID(add(effects.object, has_data, has_data || effects.attributes || effects.xattrs, false));
+  // On a directory, a count of data makes heal compare all names.
+  for (const Loc* name : {effects.added, effects.removed})
+    if (name != nullptr) TRY_VOID(add(name->parent.get(), true, false, true));
+  return Void{};
+}
+
+}  // namespace ashlar::server

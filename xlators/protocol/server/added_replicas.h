@@ -1,0 +1,32 @@
+// Blames new replicas for the changes of clients that do not know them yet
+// (docs/internals/generations.md).
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "core/xlator.h"
+#include "protocol/fops/effects.h"
+#include "xlators/protocol/server/session.h"
+
+namespace ashlar::server {
+
+/// The replicas that this brick's set has gained since the brick started.
+///
+/// Promise  no change is acknowledged unless each replica has been sent it or is blamed for it. The
+///          blame follows the change, and heal withdraws only the blame that preceded its copy.
+class AddedReplicas {
+ public:
+  /// Takes the brick's places (volfiles/brick_place.h) before and after a change of its options.
+  void follow(std::string_view before, std::string_view after);
+  /// Whether the session's graph lacks one of these replicas.
+  bool is_late(const Session& session) const;
+  /// Suspends; cost 1 xattrop for each changed object and directory
+  Result<Void> blame(const Session& session, const Call& call, const Effects& effects) const;
+
+ private:
+  std::set<std::string> names_;
+};
+
+}  // namespace ashlar::server
