@@ -6,7 +6,8 @@ from pathlib import Path
 
 from e2e.busy_disk_test import traced
 from lib.case import timeout
-from lib.disks import SHARDS, DiskVolume
+from lib.disks import FORMS, SHARDS, DiskVolume
+from lib.kinds import for_kinds
 from lib.lagging import frozen
 from lib.shell import run, wait_for, wait_for_daemon
 
@@ -107,3 +108,19 @@ def test_writes_on_zfs_commit_no_pool_and_count_for_du(box):
         (small / f"d/{number}").write_text("content")
     run(["sync", small / "d"])
     assert (folder / "commits").read_text() == ""
+
+
+@for_kinds("replica3", "disperse")
+def heal_from_ext4_keeps_the_acls_on_xfs(box, kind):
+    node = box.node()
+    volume = DiskVolume(node, "vol", *(box.new_store(kind=disk) / "brick" for disk in ("xfs", "ext4", "ext4")))
+    node.gluster("volume", "create", "vol", *FORMS[kind][0], *map(volume.brick_name, range(3)), "force")
+    volume.start()
+    mount = node.mount(node, "vol", "acl")
+    (mount / "dir").mkdir()
+    run(["setfacl", "-m", "u:1002:---,d:u:1002:---", mount / "dir"])
+    volume.kill_brick()
+    os.setxattr(mount / "dir", "user.missed", b"1")
+    volume.start("force")
+    volume.wait_until_healed()
+    assert run(["getfacl", "-n", volume.brick / "dir"]).stdout.count("user:1002:---") == 2

@@ -13,6 +13,8 @@ constexpr std::uint32_t access = setattr_valid::mode | setattr_valid::uid | seta
 
 /// False for xattrs that are specific to a brick, or that are healed by other means.
 bool is_copied(std::string_view name) {
+  // XFS lists each ACL under this name too, and removes the ACL with it.
+  if (name.starts_with("trusted.SGI_ACL_")) return false;
   const bool is_xattr = name.starts_with("user.") || name.starts_with("trusted.") ||
                         name.starts_with("security.") || name.starts_with("system.");
   return is_xattr && !name.starts_with("trusted.afr") && !name.starts_with("trusted.ec.") &&
