@@ -77,6 +77,7 @@ struct OpenFd final : Slot {
     std::uint32_t child;
   };
   std::vector<ListedEntry> listed;  ///< From the first entry to the reader's position.
+  bool has_failed_over = false;     ///< `listed` has entries of several children.
   /// Set if the listing has acquired a delegation from bricks that have named all entries on which
   /// they may differ. It holds those entries.
   std::optional<std::unordered_set<Gfid, GfidHash>> unsettled;

@@ -95,7 +95,7 @@ Result<Readdir::Reply> DirectoryReader::list(Call& call, F& op) {
   const bool can_resume = last != open->listed.rend();
   if (can_resume) open->listed.erase(last.base(), open->listed.end());
   const std::size_t child = open->listed.back().child;
-  Result<Readdir::Reply> reply = group_.wind(child, call, op);
+  Result<Readdir::Reply> reply = read_unlisted(call, op, child);
   if (reply) {
     record_entries(*op.fd, call, child, reply->entries);
     if (std::same_as<F, Readdirp>) confirm_attributes(call, op.fd->inode(), child, reply->entries);
@@ -273,7 +273,10 @@ template <class F>
 Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op, ChildSet tried) {
   const InodePtr directory = op.fd->inode();
   const bool resumes = !tried.empty();
-  if (OpenFd* open = group_.open_fd(*op.fd); open && !resumes) open->listed.clear();
+  if (OpenFd* open = group_.open_fd(*op.fd)) {
+    open->has_failed_over = resumes;
+    if (!resumes) open->listed.clear();
+  }
   Error last(Errno::notconn);
   for (;;) {
     TRY(ChildSet good, good_listings(call, directory));
@@ -282,13 +285,7 @@ Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op,
     const std::size_t child = choose_listing(good, *directory);
     F part = op;
     part.offset = resumes ? 0 : op.offset;
-    Result<Readdir::Reply> reply = group_.wind(child, call, part);
-    while (reply && resumes && !reply->entries.empty()) {
-      part.offset = reply->entries.back().d_off;
-      drop_listed(*op.fd, reply->entries);
-      if (!reply->entries.empty() || reply->at_end) break;
-      reply = group_.wind(child, call, part);
-    }
+    Result<Readdir::Reply> reply = read_unlisted(call, part, child);
     if (reply) {
       record_entries(*op.fd, call, child, reply->entries);
       if (std::same_as<F, Readdirp>)
@@ -302,12 +299,23 @@ Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op,
   }
 }
 
-void DirectoryReader::drop_listed(Fd& fd, std::vector<DirEntry>& entries) const {
-  std::unordered_set<std::size_t> names;
-  for (const OpenFd::ListedEntry& one : group_.open_fd(fd)->listed) names.insert(one.name);
-  std::erase_if(entries, [&](const DirEntry& entry) {
-    return names.contains(std::hash<std::string>()(entry.name));
-  });
+/// Reads the next batch. Each brick has its own order, so after a failover any batch can have names
+/// that were already returned. cost  1 round trip, and 1 for each batch without new ones. Suspends.
+template <class F>
+Result<Readdir::Reply> DirectoryReader::read_unlisted(Call& call, F op, std::size_t child) {
+  const std::hash<std::string> hash;
+  for (;;) {
+    TRY(Readdir::Reply reply, group_.wind(child, call, op));
+    const OpenFd* const open = group_.open_fd(*op.fd);
+    if (!open || !open->has_failed_over || reply.entries.empty()) return reply;
+    op.offset = reply.entries.back().d_off;
+    std::unordered_set<std::size_t> unlisted;
+    for (const DirEntry& entry : reply.entries) unlisted.insert(hash(entry.name));
+    for (const OpenFd::ListedEntry& one : open->listed) unlisted.erase(one.name);
+    std::erase_if(reply.entries,
+                  [&](const DirEntry& entry) { return !unlisted.contains(hash(entry.name)); });
+    if (!reply.entries.empty() || reply.at_end) return reply;
+  }
 }
 
 /// Records the entries as returned, and then filters them for the caller.

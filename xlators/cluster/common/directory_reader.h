@@ -84,7 +84,8 @@ class DirectoryReader {
                                            listing_keys::Digest digest);
   template <class F>
   Result<Readdir::Reply> restart_listing(Call& call, const F& op, ChildSet tried);
-  void drop_listed(Fd& fd, std::vector<DirEntry>& entries) const;
+  template <class F>
+  Result<Readdir::Reply> read_unlisted(Call& call, F op, std::size_t child);
   void record_entries(Fd& fd, const Call& call, std::size_t child, std::vector<DirEntry>& entries);
 
   // listed_attributes.cc

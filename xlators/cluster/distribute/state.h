@@ -73,10 +73,9 @@ struct FdState final : Slot {
   std::shared_ptr<OpenFile> file;  ///< See migration/open_files.h.
   /// The file that `first` opened migrated off and came back; `others` has the new fd.
   bool is_first_old = false;
-  bool has_locks = false;    ///< POSIX locks, which opening the file again would not bring back.
-  Child locked_on = 0;       ///< The subvolume that has granted them.
-  ReadAhead ahead;           ///< Directories.
-  std::vector<bool> absent;  ///< By child: the directory was not there when it was opened.
+  bool has_locks = false;  ///< POSIX locks, which opening the file again would not bring back.
+  Child locked_on = 0;     ///< The subvolume that has granted them.
+  ReadAhead ahead;         ///< Directories.
   /// The layout and the status of each subvolume when the listing began. They decide which
   /// subvolume lists a subdirectory. Empty if the directory was never read from offset 0.
   LayoutPtr listed_by;
@@ -87,8 +86,6 @@ struct FdState final : Slot {
   std::map<Child, Lookup::Reply> copies;
   /// Why entries are missing from what was listed since the last start from the beginning.
   std::optional<Error> missed;
-
-  bool is_absent_on(Child child) const { return child < absent.size() && absent[child]; }
 };
 
 }  // namespace ashlar::distribute

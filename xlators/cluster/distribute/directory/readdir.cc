@@ -67,12 +67,8 @@ Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
   FdState& state = reply.fd->slots().get_or_make<FdState>(index());
   state.first = static_cast<Child>(first - answers.begin());
   state.others.resize(all_.size());
-  state.absent.resize(all_.size());
   for (const Child child : all_) {
-    if (!answers[child])
-      state.absent[child] = is_absent(answers[child].error().code);
-    else if (child != state.first)
-      state.others[child] = answers[child]->fd;
+    if (answers[child] && child != state.first) state.others[child] = answers[child]->fd;
   }
   return reply;
 }
@@ -111,13 +107,15 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   } else if (ahead.is_behind(context_.ended_changes)) {
     ahead.discard();
   }
+  // A listing that began through another fd may have skipped the subvolumes that are down.
+  for (Child earlier = 0; state.was_up.empty() && earlier < child; ++earlier)
+    if (!is_up_[earlier]) state.missed = raise(Errno::notconn).error();
   const std::size_t budget = op.size == 0 ? 128 * 1024 : op.size;
   Readdirp::Reply reply;
   for (std::size_t used = 0;;) {
     Result<Batch> batch = take_batch(call, op, child, offset, ahead, used == 0 ? 0 : budget - used);
     if (!batch) {
-      const bool is_empty = state.is_absent_on(child) || is_absent(batch.error().code);
-      if (!is_empty) state.missed = batch.error();
+      if (!is_absent(batch.error().code)) state.missed = batch.error();
       batch = Batch{.at_end = true};
     }
     if (batch->does_not_fit) return reply;

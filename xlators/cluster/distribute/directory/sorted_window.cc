@@ -19,7 +19,6 @@ Result<Readdir::Reply> ReaddirFops::read_window(Call& call, Readdir op) {
   constexpr std::size_t pages = 4, size_min = 8 << 10;
   op.size = static_cast<std::uint32_t>(
       std::min<std::size_t>(op.size, std::max(pages * op.size / all_.size(), size_min)));
-  const FdState& state = op.fd->slots().get_or_make<FdState>(index());
   std::map<std::string, DirEntry> entries;   // by sort key
   std::map<std::string, bool> is_on_hashed;  // for subdirectories, by sort key
   std::string last;
@@ -28,7 +27,7 @@ Result<Readdir::Reply> ReaddirFops::read_window(Call& call, Readdir op) {
         all_, call, [&](Child child) { return directory_fops_.on_child(child, op); });
     for (const Child child : all_) {
       Result<Readdir::Reply>& answer = answers[child];
-      if (!answer && (state.is_absent_on(child) || is_absent(answer.error().code))) continue;
+      if (!answer && is_absent(answer.error().code)) continue;
       if (!answer) return std::unexpected(answer.error());
       const std::optional<std::string_view> own = answer->xdata.get_bytes(sorted_window::last);
       if (!own) return Readdir::Reply{.at_end = true};

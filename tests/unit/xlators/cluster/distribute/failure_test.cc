@@ -382,6 +382,19 @@ TEST_F(DistributeFailure, ADirectoryIsListedWithoutTheBrickThatLacksIt) {
   });
 }
 
+TEST_F(DistributeFailure, AListingThatContinuesThroughAnotherFdReportsAMissingBrick) {
+  with(2, [&] {
+    PathClient user = client();
+    ASSERT_TRUE(user.make_file(name_on(1, "", "f"), "x"));
+    bricks[0]->stop();
+    const auto list_from = [&](std::uint64_t offset) {
+      const FdPtr fd = user.send(Opendir{.loc = Loc::of(user.root())}).value().fd;
+      return user.send(Readdirp{.fd = fd, .offset = offset, .size = 65536});
+    };
+    EXPECT_FALSE(list_from(list_from(0).value().entries.back().d_off));
+  });
+}
+
 TEST_F(DistributeFailure, AListingWithoutABrickEndsWithItsError) {
   with(3, [&] {
     PathClient user = client();

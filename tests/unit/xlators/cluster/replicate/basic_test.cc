@@ -396,6 +396,14 @@ TEST_F(ReplicateTest, AListingGoesOnFromAnotherBrick) {
           made.push_back("f" + std::to_string(i));
           make_file(client, made.back(), "");
         }
+        // On tmpfs and XFS, this gives one brick another order.
+        const std::filesystem::path brick = group.path(lost);
+        for (const std::string& name : made)
+          std::filesystem::rename(brick / name, brick / ".glusterfs" / name);
+        for (std::size_t i = 0; i < made.size(); ++i) {
+          const std::string& name = made[i * 37 % made.size()];
+          std::filesystem::rename(brick / ".glusterfs" / name, brick / name);
+        }
         const auto opened = client.send(Opendir{.loc = Loc::of(client.root())});
         ASSERT_TRUE(opened);
         std::vector<std::string> told;
