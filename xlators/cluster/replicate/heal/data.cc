@@ -78,7 +78,8 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
   locks_.close(*inode, ChangeType::data);
   Call call = own_call(caller);
   BrickLock turn = BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call);
-  if (!lock_all(turn, present, true)) return Healed::incomplete;
+  // Another healer would not carry out an administrator's choice, so that waits for its turn.
+  if (!lock_all(turn, present, request.op == HealOp::none)) return Healed::incomplete;
   const Open open{.loc = Loc::of(inode), .flags = O_RDWR | O_LARGEFILE};
   Answers<Open> opened = group_.wind_all(present, call, open);
   Result<Healed> outcome = Healed::incomplete;

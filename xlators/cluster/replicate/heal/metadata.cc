@@ -47,7 +47,7 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
   BrickLock content_lock = BrickLock::make(group_, inode, Extent::whole(content), call);
   if (!lock_all(content_lock, present, false)) return Healed::incomplete;
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
-  if (!lock_all(lock, present, !request.is_awaited)) {
+  if (!lock_all(lock, present, !request.is_awaited && request.op == HealOp::none)) {
     unlock_all(content_lock, present);
     return Healed::incomplete;
   }

@@ -334,6 +334,22 @@ TEST_F(DisputeTest, ANameInSplitBrainIsReportedAndLeavesItsDirectoryUsable) {
     });
 }
 
+TEST_F(DisputeTest, AResolutionWaitsForTheDaemonThatExaminesTheFile) {
+  with({.bricks = 2}, [](Dispute& d) {
+    d.split_data();
+    const auto daemon = start_daemon(d.group);
+    bool is_examining = false;
+    SimGroup::gate(*daemon, 0).before = [&](std::string_view fop) {
+      if (fop == "open" && !std::exchange(is_examining, true)) this_fiber::sleep_for(2s);
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(1s);
+    EXPECT_TRUE(is_examining);
+    EXPECT_EQ(d.resolve_data(Dispute::request(HealOp::source_brick, 1)), "");
+    daemon->stop();
+  });
+}
+
 TEST_F(DisputeTest, NoWriteReachesAFileInSplitBrain) {
   with_each_form({}, [](Dispute& d) {
     const auto before = d.client.send(Open{.loc = Loc::of(d.old()), .flags = O_WRONLY});
