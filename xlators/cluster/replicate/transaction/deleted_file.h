@@ -34,7 +34,7 @@ Answers<F> send_truncation(Group& group, ChildSet targets, ChildSet current, Cal
                            const F& op) {
   return group.wind_each<F>(targets, call, [&](std::size_t child) {
     F own = op;
-    if (group.options().has_trash && !current.contains(child))
+    if (group.options().has_trash && !(current | group.arbiters()).contains(child))
       own.xdata.set_int(trash::stale_key, 1);
     return own;
   });
