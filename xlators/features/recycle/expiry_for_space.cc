@@ -110,6 +110,7 @@ Result<Expiry::Victim> Expiry::weigh(const Supply& supply, const Loc& name) {
   // No entry can depend on a record that is damaged or gone.
   const Result<FullRecord> record = bin_.read_record(stat);
   if (!record && record.error() == Errno::notconn) return std::unexpected(record.error());
+  if (!record && record.error() != Errno::inval && !is_gone(record.error())) victim.amount = 0;
   if (record) victim.directory = record->open.stat.gfid;
   return victim;
 }

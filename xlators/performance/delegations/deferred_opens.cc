@@ -19,6 +19,13 @@ DeferredFd::~DeferredFd() {
   if (is_creator) owner.log_.file_closed(fd.gfid());
 }
 
+void DeferredOpens::enlist(DeferredFd& deferred) {
+  deferred.opened_at = self_.lane().now();
+  deferred.place = files_.insert(files_.end(), &deferred);
+  if (!nursery_.is_closing() && !std::exchange(has_timer_, true))
+    nursery_.spawn([this] { open_in_time(); });
+}
+
 void DeferredOpens::unlist(DeferredFd& deferred) {
   if (deferred.place) files_.erase(*deferred.place);
   deferred.place.reset();
@@ -29,9 +36,7 @@ FdPtr DeferredOpens::open_file(const InodePtr& inode, std::int32_t flags, std::i
   FdPtr fd(new Fd(inode, flags, pid));
   DeferredFd& deferred = fd->slots().put(self_.index(), std::make_unique<DeferredFd>(*this, *fd));
   deferred.parent = parent;
-  deferred.opened_at = self_.lane().now();
-  deferred.place = files_.insert(files_.end(), &deferred);
-  if (!std::exchange(has_timer_, true)) nursery_.spawn([this] { open_in_time(); });
+  enlist(deferred);
   return fd;
 }
 
@@ -68,6 +73,10 @@ Result<FdPtr> DeferredOpens::real(const FdPtr& fd) {
   Open op{.loc = Loc::of(fd->inode()), .flags = fd->flags() & ~(O_CREAT | O_EXCL | O_TRUNC)};
   Result<Open::Reply> reply = self_.next(call, op);
   unlist(*deferred);
+  if (!reply && !is_gone(reply.error())) {
+    deferred->failure = reply.error().code;
+    enlist(*deferred);
+  }
   if (!reply) return std::unexpected(std::move(reply).error());
   return deferred->real = std::move(reply->fd);
 }
@@ -106,6 +115,16 @@ void DeferredOpens::open_files_in(const Gfid& directory) {
   for (DeferredFd* deferred : files_)
     if (deferred->parent == directory) fds.emplace_back(&deferred->fd);
   open_all(fds);
+}
+
+Result<Void> DeferredOpens::prepare_removal(const Loc& name) {
+  open_files_in(name.pargfid());
+  for (const DeferredFd* one : files_)
+    if (one->failure != Errno::ok &&
+        (name.inode ? one->fd.gfid() == name.gfid() : one->parent == name.pargfid()))
+      return fail(one->failure, self_.name(),
+                  "an open file cannot be opened on its bricks, and would be lost");
+  return Void{};
 }
 
 void DeferredOpens::open_in_time() {

@@ -29,7 +29,8 @@ struct DeferredFd final : Slot {
   std::size_t next_entry = 0;
   /// Of a file: the directory whose delegation keeps other clients from removing it.
   Gfid parent;
-  bool is_creator = false;  ///< Of a logged file, whose record waits for the end of this fd.
+  bool is_creator = false;    ///< Of a logged file, whose record waits for the end of this fd.
+  Errno failure = Errno::ok;  ///< Of the last attempt to open it, which is repeated each second.
   Nanos opened_at{0};
   std::optional<std::list<DeferredFd*>::iterator> place;
 };
@@ -58,10 +59,13 @@ class DeferredOpens {
   bool has_files_in(const Gfid& directory) const;
   /// Opens all deferred files of the directory. Suspends.
   void open_files_in(const Gfid& directory);
+  /// The same for the directory of `name`. Fails if the file of that name may not be open.
+  Result<Void> prepare_removal(const Loc& name);
 
  private:
   friend struct DeferredFd;
 
+  void enlist(DeferredFd& deferred);
   void unlist(DeferredFd& deferred);
   void open_all(const std::vector<FdPtr>& fds);
   void open_in_time();

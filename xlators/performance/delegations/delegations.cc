@@ -328,7 +328,7 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
     call.time_flags |= tracked_flag;
     if constexpr (std::same_as<F, Unlink>) {
       TRY_VOID(changes_.drain_for_removal(touched_by(op)));
-      opens_.open_files_in(op.loc.pargfid());
+      TRY_VOID(opens_.prepare_removal(op.loc));
     } else {
       TRY_VOID(changes_.drain(changes_.end()));
     }
@@ -336,7 +336,8 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
       // A file that may lack its data must not replace another.
       if (op.to.inode && op.from.inode && !op.from.inode->is_dir())
         TRY_VOID(changes_.find_error(op.from.gfid()));
-      for (const Loc* name : {&op.from, &op.to}) opens_.open_files_in(name->pargfid());
+      opens_.open_files_in(op.from.pargfid());
+      TRY_VOID(opens_.prepare_removal(op.to));
     }
     if constexpr (std::same_as<F, Mkdir>) {
       return make_directory(call, op, change);

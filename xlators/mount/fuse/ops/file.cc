@@ -168,6 +168,11 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
     node->may_have_pages = true;
   TRY(Write::Reply reply,
       is_direct ? write_directly(request, id, op, bytes, *info) : request.send(op));
+  // The kernel ignores the count of a write-back, and would mark all of its pages clean.
+  if (info->writepage && reply.written < size)
+    return fail(
+        Errno::io, "fuse",
+        "a brick has written only some of the dirty pages; check its disk and its free space");
   if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
   if (Node* node = request.bridge().nodes_.find(id)) {
     node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);

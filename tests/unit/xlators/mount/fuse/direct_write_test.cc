@@ -87,6 +87,15 @@ TEST_F(FuseDirectWrites, ALaterReadersPagesAreDroppedBeforeTheWriteReturns) {
   });
 }
 
+TEST_F(FuseDirectWrites, AShortWriteOfDirtyPagesFails) {
+  with_file({}, [&] {
+    child->on<Write>([](Call&, Write&) { return Write::Reply{.written = 2}; });
+    fuse_write_in pages = write_at(open(file, O_RDWR), 0);
+    pages.write_flags = FUSE_WRITE_CACHE;
+    EXPECT_EQ(std::abs(kernel->receive(send_write(pages, "four")).error), EIO);
+  });
+}
+
 TEST_F(FuseDirectWrites, ADirtyPageOfAMappingDoesNotUndoTheWrite) {
   with_file({}, [&] {
     const std::uint64_t writer = open(file, O_WRONLY), mapper = open(file, O_RDWR);

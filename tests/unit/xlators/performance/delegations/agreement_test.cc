@@ -50,6 +50,19 @@ TEST_P(AgreementTest, ListedFilesAreReadAndChangedWithoutALookup) {
   });
 }
 
+TEST_P(AgreementTest, AFailedOpenOnTheBricksIsRepeatedBeforeTheFileIsRemoved) {
+  share([&](App& holder, App& other) {
+    const FdPtr fd = holder.send(Open{.loc = holder.at(path(0))}).fd;
+    for (const char* failing : {"open", ""}) {
+      for (std::size_t brick = 0; brick < volume.bricks.size(); ++brick)
+        tap(holder, brick).failing_fop = failing;
+      this_fiber::sleep_for(1200ms);
+    }
+    other.send(Unlink{.loc = other.name(path(0))});
+    EXPECT_EQ(holder.read(fd), "x");
+  });
+}
+
 TEST_P(AgreementTest, TheHintEndsWithTheDelegation) {
   prefer_first_brick();
   share([&](App& holder, App& other) {
