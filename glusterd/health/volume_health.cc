@@ -257,7 +257,8 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   const auto online = static_cast<std::uint64_t>(std::ranges::count(is_online, true));
   const std::int64_t left = redundancy_of_set(part_of(set), is_online);
   online_ += online;
-  heal_files_ += uninspected;
+  // A former replica keeps the blame for the bricks that have left.
+  if (set.size() > 1) heal_files_ += uninspected;
   has_uninspected_ = has_uninspected_ || uninspected > 0;
   redundancy_left_ = std::min(redundancy_left_, left);
   add_capacity(set);

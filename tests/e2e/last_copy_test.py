@@ -391,6 +391,7 @@ def a_locked_file_stays_writable_while_replicas_are_removed(box, kind):
         with open(volume.node.mount(volume.node, "vol") / "file", "r+b") as other:
             assert other.read() == b"x" * count
             expect_errno(errno.EAGAIN, fcntl.lockf, other, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    wait_for("a report without a backlog", lambda: "heal-backlog" not in str(health(volume.node)[1]), poll_s=1)
 
 
 def test_two_nodes_do_not_replace_bricks_of_one_set_at_once(box):
