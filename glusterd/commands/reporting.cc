@@ -15,7 +15,8 @@ Result<nlohmann::json> ask_brick(Services& services, const BrickFacts& brick,
                                  Nanos wait) {
   const VolumeRecord* record = services.cluster.state().find(brick.volume);
   const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, brick.name);
-  BrickProcess* process = found == nullptr ? nullptr : services.bricks.find(brick.volume, *found);
+  const std::shared_ptr<BrickProcess> process =
+      found == nullptr ? nullptr : services.bricks.find(brick.volume, *found);
   if (process == nullptr) return fail(Errno::notconn, "glusterd");
   if (procedure == msg::node_bitrot && is_arbiter(record->volume, *found))
     return fail(Errno::nodata, "glusterd");  // an arbiter has no checksums

@@ -144,7 +144,8 @@ Outcome<Json> add(Services& services, const Fields& fields) {
     return Void{};
   };
   TRY_VOID(journaled(services, before, command.bricks, grow));
-  const Volume after = services.cluster.state().find(command.volume)->volume;
+  TRY(const VolumeRecord* record_after, services.cluster.state().get(command.volume));
+  const Volume after = record_after->volume;
   std::vector<Brick> fresh;  // with their ids
   for (const Brick& brick : after.bricks)
     if (find_brick(before, brick_name(brick)) == nullptr) fresh.push_back(brick);
@@ -310,7 +311,8 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
-  const Volume before = services.cluster.state().find(command.volume)->volume;
+  TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
+  const Volume before = record_before->volume;
   command.partners = partners_of(services.cluster.state(), before, {command.source});
   TRY_VOID(check_has_source(services, before, brick_name(old)));
   TRY_VOID(check_can_be_stopped(services, before, old));
@@ -434,7 +436,8 @@ Outcome<Json> numberless(Services& services, const Fields& fields) {
 
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
                            const std::function<Command()>& to_commit) {
-  const Volume before = services.cluster.state().find(command.volume)->volume;
+  TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
+  const Volume before = record_before->volume;
   const Brick source = *find_brick(before, command.source);
   const bool is_replicated = geometry_of(before, source).type == VolumeType::replicate;
   const bool was_online = services.bricks.is_online(before.name, source);
@@ -468,8 +471,11 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
     }
     return exchanged;
   }
-  const Volume after = services.cluster.state().find(command.volume)->volume;
-  const Brick fresh = *find_brick(after, brick_name(command.target));
+  TRY(const VolumeRecord* record_after, services.cluster.state().get(command.volume));
+  const Volume after = record_after->volume;
+  const Brick* const found = find_brick(after, brick_name(command.target));
+  if (found == nullptr) return Void{};  // a later command has removed or renamed it
+  const Brick fresh = *found;
   reset_rebalance_result(services, after,
                          brick_name(fresh) == command.source ? RebalanceReset::reset_brick
                                                              : RebalanceReset::replace_brick);

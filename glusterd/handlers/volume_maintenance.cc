@@ -86,7 +86,7 @@ Outcome<Json> clear_locks(Services& services, const Fields& fields) {
 
 // The brick keeps writing to the renamed file until SIGHUP makes it reopen its log.
 Outcome<Void> rotate_log(Services& services, const Volume& volume, const Brick& brick) {
-  BrickProcess* process = services.bricks.find(volume.name, brick);
+  const std::shared_ptr<BrickProcess> process = services.bricks.find(volume.name, brick);
   if (process == nullptr) return Void{};  // never started, so it has no log
   const std::string log = process->service().log_file;
   const std::string rotated = fmt::format("{}.{}", log, services.lane.wall_time().sec);

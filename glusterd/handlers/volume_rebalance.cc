@@ -93,7 +93,8 @@ std::vector<Brick> leaving_bricks(const Volume& volume, const RemoveBricks& comm
 
 /// Checks that the removal is valid and that the resulting graphs can be built.
 Outcome<Void> check_removal(Services& services, const RemoveBricks& command) {
-  const Volume before = services.cluster.state().find(command.volume)->volume;
+  TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
+  const Volume before = record_before->volume;
   for (const std::string& brick : command.bricks)
     if (find_brick(before, brick) == nullptr)
       return refuse(fmt::format("Incorrect brick {} for volume {}", brick, before.name));
@@ -118,7 +119,9 @@ Outcome<Void> check_root_keeps_redundancy(Services& services, const Volume& volu
 }
 
 Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
-  const Volume before = services.cluster.state().find(command.volume)->volume;
+  TRY_VOID(services.cluster.preview(command));  // another node may have changed the bricks
+  TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
+  const Volume before = record_before->volume;
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("remove-brick", {"--volname=" + command.volume});
   std::vector<Brick> gone;
@@ -282,7 +285,8 @@ Outcome<Json> force_removal(Services& services, RemoveBricks command) {
   services.rebalances.forget(command.volume);
   // Bricks that an earlier task decommissioned, and that this command does not name, return to
   // service.
-  const Volume after = services.cluster.state().find(command.volume)->volume;
+  TRY(const VolumeRecord* record_after, services.cluster.state().get(command.volume));
+  const Volume after = record_after->volume;
   Decommission staying{.volume = command.volume};
   for (const Brick& brick : after.bricks)
     if (brick.is_decommissioned) staying.bricks.push_back(brick_name(brick));

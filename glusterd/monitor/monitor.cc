@@ -183,7 +183,7 @@ void Monitor::collect_volumes(NodeFacts& facts) {
                                              .failures = task->total().failures};
     if (!is_started || here.empty()) continue;
     for (const Brick& brick : here) {
-      const BrickProcess* process = services_.bricks.find(volume.name, brick);
+      const std::shared_ptr<BrickProcess> process = services_.bricks.find(volume.name, brick);
       facts.bricks.push_back({.volume = volume.name,
                               .name = brick_name(brick),
                               .path = brick.path,

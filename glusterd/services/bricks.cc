@@ -32,8 +32,8 @@ void post_start_failure(const Lane& lane, const Volume& volume, const Brick& bri
 
 }  // namespace
 
-BrickProcess* Bricks::find(const std::string& volume, const Brick& brick) {
-  return ProcessSupervisor::find(key_of(volume, brick)).get();
+std::shared_ptr<BrickProcess> Bricks::find(const std::string& volume, const Brick& brick) {
+  return ProcessSupervisor::find(key_of(volume, brick));
 }
 
 bool Bricks::is_online(const std::string& volume, const Brick& brick) {
@@ -41,7 +41,7 @@ bool Bricks::is_online(const std::string& volume, const Brick& brick) {
     const auto answers = run_on_peers(brick_action::is_online, Volume{.name = volume}, {brick});
     return answers && !answers->empty() && flag_in(answers->front(), "is_online");
   }
-  const BrickProcess* process = find(volume, brick);
+  const std::shared_ptr<BrickProcess> process = find(volume, brick);
   return process != nullptr && process->is_online();
 }
 
@@ -394,7 +394,7 @@ Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
     if (!answers->empty()) return answers->front();
     return fail(Errno::notconn, "glusterd", fmt::format("{} is not connected", brick.host));
   }
-  BrickProcess* process = find(volume.name, brick);
+  const std::shared_ptr<BrickProcess> process = find(volume.name, brick);
   if (process != nullptr) return process->ask(procedure, question);
   return fail(Errno::notconn, "glusterd",
               fmt::format("brick {} was not started", brick_name(brick)));
@@ -402,7 +402,7 @@ Result<nlohmann::json> Bricks::ask_one(const Volume& volume, const Brick& brick,
 
 Bricks::Facts Bricks::facts_of(const std::string& volume, const Brick& brick) {
   Facts facts;
-  BrickProcess* process = find(volume, brick);
+  const std::shared_ptr<BrickProcess> process = find(volume, brick);
   if (process == nullptr || !process->is_online()) return facts;
   const std::string pid_file = process->service().pid_file;
   const std::optional<pid_t> pid = offload_brief([&] { return read_pid_file(pid_file); });

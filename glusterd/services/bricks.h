@@ -111,7 +111,7 @@ class Bricks : public ProcessSupervisor {
   /// Suspends if the brick is on another node.
   bool is_online(const std::string& volume, const Brick& brick);
   /// The brick's process, or nullptr when it was never started here.
-  BrickProcess* find(const std::string& volume, const Brick& brick);
+  std::shared_ptr<BrickProcess> find(const std::string& volume, const Brick& brick);
   RestartFacts restart_facts(const Volume& volume, const Brick& brick) const;
   bool is_local(const Brick& brick) const { return brick.node == cluster_.state().node; }
   bool is_in_maintenance(const Brick& brick) const {

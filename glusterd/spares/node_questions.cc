@@ -48,7 +48,7 @@ Outcome<Json> ask_about_loss(Services& services, const Volume& volume, const Bri
 Json local_brick_states(Services& services, const Volume& volume) {
   Json states = Json::object();
   for (const Brick& brick : services.bricks.local_bricks(volume)) {
-    const BrickProcess* process = services.bricks.find(volume.name, brick);
+    const std::shared_ptr<BrickProcess> process = services.bricks.find(volume.name, brick);
     const RestartFacts restarts = services.bricks.restart_facts(volume, brick);
     states[brick_name(brick)] = process == nullptr                                   ? "stopped"
                                 : process->is_online()                               ? "online"

@@ -160,7 +160,7 @@ void Volume::move_files(Graph& from, Graph& next) {
         left.push_back(file);
     if (left.empty()) return;
     parallel(left, [&](glfs_fd* file) {
-      move_file(from, next, *file);
+      if (files_.contains(file)) move_file(from, next, *file);  // it may have been closed
       return true;
     });
   }

@@ -37,12 +37,12 @@ class CtimeGuard : public Slot {
     };
     if (const Nanos now = Lane::current().now(); now >= valid_until_) {
       valid_until_ = now + interval;
-      unguarded_bytes_ = offload_brief([&] { return size_of(handle()); });
+      unguarded_bytes_ = offload_brief([path = handle()] { return size_of(path); });
     }
     // Later bytes appear only with a new size, which reaches the disk together with the ctime.
     if (offset >= unguarded_bytes_) return;
     unguarded_bytes_ = 0;
-    if (!offload([&] { return touch(handle()); })) return;
+    if (!offload([path = handle()] { return touch(path); })) return;
     // The file system commits its journal in order, so this sync includes the new ctime.
     writer.add(gfid, 0, 0, true);
     writer.sync();

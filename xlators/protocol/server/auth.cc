@@ -129,8 +129,10 @@ Verdict judge_address(const OptionMap& options, std::string_view brick, const Ap
   const std::string* reject = find(options, "auth.addr.", brick, ".reject");
   if (!allow && !reject) return Verdict::dont_care;
   if (!insecure_ports_allowed && applicant.port >= 1024) return Verdict::reject;
-  if (reject && list_matches(*reject, applicant, has_address)) return Verdict::reject;
-  if (allow && list_matches(*allow, applicant, has_address)) return Verdict::accept;
+  // The options can be replaced while a name is resolved.
+  const std::string allowed = allow ? *allow : "", rejected = reject ? *reject : "";
+  if (reject && list_matches(rejected, applicant, has_address)) return Verdict::reject;
+  if (allow && list_matches(allowed, applicant, has_address)) return Verdict::accept;
   return Verdict::dont_care;
 }
 

@@ -164,6 +164,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   session->graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
+  const OptionMap judged_by = raw_options_;
   const bool is_allowed = authorize(connection, *session, auth_name(*brick));
   if (const Result<Void> admitted = admit(connection, *session); !admitted || !is_allowed) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
@@ -189,6 +190,8 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   if (!connection.is_open() || connection.state<Session>())
     return raise(Errno::notconn, "the connection was lost or set up twice meanwhile");
   TRY_VOID(admit(connection, *session));  // the rules may have changed meanwhile
+  if (raw_options_ != judged_by && options_.dynamic_auth)
+    nursery_.spawn([this] { check_sessions_again(); });
   answer.set_text(DictKey("process-uuid"), fmt::format("{}-{}", name(), process_number(lane())));
   if (!volume_id_.empty()) answer.set_text(DictKey("volume-id"), volume_id_);
   answer.set_int(DictKey("child_up"), 1);
@@ -274,13 +277,14 @@ bool Server::authorize(Connection& connection, Session& session, std::string_vie
     applicant.password = session.password;
   }
   if (is_node(applicant)) applicant.certified_name.reset();  // auth.ssl-allow does not name it
-  const Verdict address =
-      judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to);
   const Verdict login = judge_login(raw_options_, brick, applicant, options_.strict_auth);
   const Verdict certificate = judge_certificate(raw_options_, brick, applicant);
   session.is_trusted = login == Verdict::accept;
   const auto users = raw_options_.find("auth.login." + std::string(brick) + ".allow");
   session.can_be_trusted = users != raw_options_.end() && !users->second.empty();
+  // This comes last, because the session can end while a name is resolved.
+  const Verdict address =
+      judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to);
   return is_let_in({address, login, certificate});
 }
 

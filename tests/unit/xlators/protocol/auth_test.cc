@@ -41,6 +41,15 @@ TEST(AuthTest, AnEntryMeansAnAddressARangeAPatternOrAName) {
   EXPECT_TRUE(matches("!alice", "10.0.0.8"));
 }
 
+TEST(AuthTest, TheOptionsMayChangeWhileANameIsResolved) {
+  OptionMap options = {{"auth.addr./b.allow", "alice,10.0.0.8"}};
+  const NameCheck reconfigures = [&](const std::string&, const std::string&) {
+    options.begin()->second = "alice,10.0.0.9";
+    return false;
+  };
+  EXPECT_EQ(judge_address(options, "/b", from("10.0.0.8"), false, reconfigures), Verdict::accept);
+}
+
 TEST(AuthTest, ARejectionWinsOverTheListOfThoseAllowed) {
   EXPECT_EQ(by_lists("10.0.0.7, 10.0.0.8", "", from("10.0.0.8")), Verdict::accept);
   EXPECT_EQ(by_lists("10.0.0.7", "", from("10.0.0.8")), Verdict::dont_care);
