@@ -138,7 +138,7 @@ def test_a_wrong_token_changes_nothing_and_a_new_one_needs_no_restart(box):
     assert "/k8s/missing" in refusal("NOT_FOUND", controller.create, "other")
     csi.write_config(controller.config, site.servers, {"vol": ("/k8s", token), "second": ("/k8s", token)})
     assert "several volumes" in refusal("INVALID_ARGUMENT", controller.create, "other")
-    assert sorted(os.listdir(site.root)) == ["controller.lock", "volumes"]
+    assert sorted(os.listdir(site.root)) == ["controller.lock", "deleted", "volumes"]
     assert site.entries() == ["claim"] and site.limits() == {"claim": 8}
 
     csi.write_config(controller.config, site.servers, {"vol": ("/k8s", f"Token: {token}\n")})
