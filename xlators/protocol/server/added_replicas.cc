@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <ranges>
 
+#include "core/log.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/caller_flags.h"
 #include "protocol/fops/gone.h"
 
@@ -43,27 +45,29 @@ bool AddedReplicas::is_late(const Session& session) const {
   return std::ranges::any_of(names_, [&](const std::string& name) { return lacks(session, name); });
 }
 
-Result<Void> AddedReplicas::blame(const Session& session, const Call& call,
-                                  const Effects& effects) const {
-  const auto add = [&](Inode* object, bool data, bool metadata, bool entries) -> Result<Void> {
-    if (object == nullptr || !(data || metadata || entries)) return Void{};
+void AddedReplicas::blame(const Session& session, const Call& call, const Effects& effects) const {
+  const auto add = [&](Inode* object, bool data, bool metadata, bool entries) {
+    if (object == nullptr || !(data || metadata || entries)) return;
     std::string counters;
     for (const bool counts : {data, metadata, entries})
       counters.append(3, '\0').push_back(counts ? '\1' : '\0');
-    Xattrop op{.loc = Loc::of(InodePtr(object)), .flags = XattropFlags::add32};
+    Xattrop op{.loc = Loc::of(InodePtr(object)),
+               .flags = XattropFlags::add32,
+               .xdata = late_mark::request()};
     for (const std::string& name : names_)
       if (lacks(session, name)) op.dict.set_bytes(DictKey("trusted.afr." + name), counters);
     Call own = caller_flags::for_housekeeping(call);
-    TRY_VOID(unless_gone(session.brick->fop(own, op)));
-    return Void{};
+    own.deadline = never;  // the change has been made, even if its connection has ended
+    if (const auto blamed = unless_gone(session.brick->fop(own, op)); !blamed)
+      Log("server").error("cannot blame the new replicas for <gfid:{}> yet: {}",
+                          object->gfid().text(), describe(blamed.error()));
   };
   // A write can carry a change of attributes.
   const bool has_data = effects.data.has_value();
-  TRY_VOID(add(effects.object, has_data, has_data || effects.attributes || effects.xattrs, false));
+  add(effects.object, has_data, has_data || effects.attributes || effects.xattrs, false);
   // On a directory, a count of data makes heal compare all names.
   for (const Loc* name : {effects.added, effects.removed})
-    if (name != nullptr) TRY_VOID(add(name->parent.get(), true, false, true));
-  return Void{};
+    if (name != nullptr) add(name->parent.get(), true, false, true);
 }
 
 }  // namespace ashlar::server

@@ -22,8 +22,9 @@ class AddedReplicas {
   void follow(std::string_view before, std::string_view after);
   /// Whether the session's graph lacks one of these replicas.
   bool is_late(const Session& session) const;
+  /// features/index repeats a blame that the disk refuses.
   /// Suspends; cost 1 xattrop for each changed object and directory
-  Result<Void> blame(const Session& session, const Call& call, const Effects& effects) const;
+  void blame(const Session& session, const Call& call, const Effects& effects) const;
 
  private:
   std::set<std::string> names_;

@@ -200,9 +200,14 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
 
 /// Records a change for the replicas that the client's graph lacks.
 template <class F>
-Result<Void> blame_added_replicas(Server& server, const Session& session, const Call& call,
-                                  const F& op, const typename F::Reply& reply) {
-  if (!server.added_replicas().is_late(session)) return Void{};
+void blame_added_replicas(Server& server, const Session& session, const Call& call, const F& op,
+                          const typename F::Reply& reply) {
+  if (!server.added_replicas().is_late(session)) return;
+  const auto is_changelog = [](const auto& xattr) {
+    return xattr.first.text().starts_with("trusted.afr.");
+  };
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    if (std::ranges::all_of(op.dict, is_changelog)) return;
   Effects effects = effects_of(op);
   InodePtr file;
   if constexpr (AnyOf<F, Create, Put>) {  // these can truncate or fill a file that heal has copied
@@ -210,7 +215,7 @@ Result<Void> blame_added_replicas(Server& server, const Session& session, const 
     effects.object = file.get();
     effects.data = Effects::Range::of(0);
   }
-  return server.added_replicas().blame(session, call, effects);
+  server.added_replicas().blame(session, call, effects);
 }
 
 template <class F>
@@ -274,7 +279,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
   if constexpr (ChangesObject<F> || ChangesNames<F>)
-    TRY_VOID(blame_added_replicas(server, session, call, op, *outcome));
+    blame_added_replicas(server, session, call, op, *outcome);
   if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);
