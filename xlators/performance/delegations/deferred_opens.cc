@@ -119,9 +119,13 @@ void DeferredOpens::open_files_in(const Gfid& directory) {
 
 Result<Void> DeferredOpens::prepare_removal(const Loc& name) {
   open_files_in(name.pargfid());
+  const auto has_failed = [](const DeferredFd* one) { return one->failure != Errno::ok; };
+  if (std::ranges::none_of(files_, has_failed)) return Void{};
+  Call call = caller_flags::for_housekeeping();
+  Lookup look{.loc = Loc::of(name.parent, name.name)};
+  TRY(const auto victim, unless_gone(self_.next(call, look)));
   for (const DeferredFd* one : files_)
-    if (one->failure != Errno::ok &&
-        (name.inode ? one->fd.gfid() == name.gfid() : one->parent == name.pargfid()))
+    if (victim && has_failed(one) && one->fd.gfid() == victim->stat.gfid)
       return fail(one->failure, self_.name(),
                   "an open file cannot be opened on its bricks, and would be lost");
   return Void{};
