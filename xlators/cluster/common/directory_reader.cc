@@ -196,6 +196,7 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
     attached::add_lookup_reply(reply.xdata, **copies[chosen]);
   if (OpenFd* open = group_.open_fd(*op.fd)) {
     open->listed.clear();
+    open->has_failed_over = false;
     open->unsettled.reset();
     // If sizes differ, a file that no counter shows may be among those that do.
     if (are_alike && reports.are_complete && (reports.need_heal || asked != group_.all()))
@@ -274,8 +275,8 @@ Result<Readdir::Reply> DirectoryReader::restart_listing(Call& call, const F& op,
   const InodePtr directory = op.fd->inode();
   const bool resumes = !tried.empty();
   if (OpenFd* open = group_.open_fd(*op.fd)) {
-    open->has_failed_over = resumes;
     if (!resumes) open->listed.clear();
+    open->has_failed_over = !open->listed.empty();
   }
   Error last(Errno::notconn);
   for (;;) {
