@@ -14,8 +14,9 @@ namespace ashlar::server {
 
 /// The replicas that this brick's set has gained since the brick started.
 ///
-/// Promise  no change is acknowledged unless each replica has been sent it or is blamed for it. The
+/// Promise  a replica that a client of 0.4.0 or later lacks is blamed for each of its changes. The
 ///          blame follows the change, and heal withdraws only the blame that preceded its copy.
+///          The reply does not wait for a blame that the disk has refused.
 class AddedReplicas {
  public:
   /// Takes the brick's places (volfiles/brick_place.h) before and after a change of its options.
