@@ -57,6 +57,8 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
         outcome.error == Errno::badfd && group_.is_enough(locked_ | (group_.all() - group_.up()));
     cluster::undo_lock(group_, lock_, outcome);
     locked_ = {};
+    const bool has_new_brick = group_.same_session(group_.up(), sessions_) != group_.up();
+    if (has_new_brick && change == nullptr) return begin(writes, change);
     if (awaits_brick) return group_.raise(Errno::notconn);
     return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
   }

@@ -61,9 +61,13 @@ class Transaction {
   /// Suspends; not interruptible.
   /// errors  notconn: no quorum · io: split brain · the children's
   Result<Reply> run() {
+    const std::uint32_t generation = group_.generation();
     Result<Reply> reply = lock_and_change();
-    // Other clients may have blamed the good replicas while this one waited for the locks.
-    if (!reply && !is_sent_ && lacks_good_replica_) reply = lock_and_change();
+    // While this client waited for the locks, others may have blamed the good replicas, or a brick
+    // may have connected that can take the place of one that has failed.
+    const bool has_other_bricks =
+        group_.generation() != generation && !reply && reply.error() == Errno::notconn;
+    if (!reply && !is_sent_ && (lacks_good_replica_ || has_other_bricks)) reply = lock_and_change();
     if (!reply && !is_sent_ && (reply.error() == Errno::stale || reply.error() == Errno::notconn) &&
         heal_prerequisites())
       reply = lock_and_change();

@@ -1497,5 +1497,28 @@ TEST_F(IncompleteReplicaTest, AWriteShowsTheModeThatItsPreferredReplicaHasMissed
            });
 }
 
+TEST_F(IncompleteReplicaTest, ABrickThatReturnsDuringALockRequestReplacesOneThatFails) {
+  for (const std::size_t redundancy : {0, 1})
+    with({.bricks = 3, .redundancy = redundancy}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      const FdPtr fd = open_file(client, "f");
+      settle();
+      group->stop(2);
+      settle();
+      bool has_swapped = false;
+      SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+        if (!fop.ends_with("inodelk") || std::exchange(has_swapped, true)) return Errno::ok;
+        group->start(2);
+        settle();
+        group->stop(1);
+        settle();
+        return Errno::notconn;
+      };
+      EXPECT_TRUE(client.write(fd, 0, "new")) << redundancy;
+      EXPECT_TRUE(has_swapped);
+      SimGroup::gate(*graph, 1).before = {};
+    });
+}
+
 }  // namespace
 }  // namespace ashlar
