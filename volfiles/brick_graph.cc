@@ -126,6 +126,7 @@ class BrickGraph {
       } else {
         block.set("xattrop-dirty-watchlist", "trusted.afr.dirty");
         block.set("xattrop-pending-watchlist", "trusted.afr." + volume_.subvolume_prefix() + '-');
+        set_replicas(block);
       }
     });
     layer("features/quota", [&](VolumeBlock& block) {
@@ -159,6 +160,21 @@ class BrickGraph {
     if (const std::string peers = relay_peers(); !peers.empty())
       server.set("ashlar.relay-peers", peers);
     server.set("ashlar.place", place_of(volume_, brick_));
+    set_replicas(server);
+  }
+
+  // Names the bricks of a set that can gain replicas. A brick without replicas is such a set too.
+  void set_replicas(VolumeBlock& block) const {
+    if (geometry_.type == VolumeType::disperse || volume_.is_snapshot()) return;
+    std::vector<std::string> names;
+    for (const Brick& brick : own_set()) names.push_back(leaf_name(volume_, brick));
+    block.set("ashlar.replicas", fmt::format("{}", fmt::join(names, ",")));
+  }
+
+  std::span<const Brick> own_set() const {
+    for (const std::span<const Brick> set : brick_sets(volume_))
+      if (std::ranges::count(set, brick_.id, &Brick::id) != 0) return set;
+    return {&brick_, 1};
   }
 
   // The other data bricks of this brick's replica set, which it reaches over TCP. A name with a
@@ -169,14 +185,12 @@ class BrickGraph {
         graph_.value("cluster.relay-writes") == "off")
       return {};
     std::vector<std::string> peers;
-    for (const std::span<const Brick> set : brick_sets(volume_)) {
-      if (std::ranges::count(set, brick_.id, &Brick::id) == 0) continue;
-      for (std::size_t position = 0; position < set.size() - geometry_.arbiter; ++position) {
-        const Brick& peer = set[position];
-        if (peer.path.contains(',')) return {};
-        if (peer.id != brick_.id)
-          peers.push_back(fmt::format("{}={}:{}", position, peer.host, peer.path));
-      }
+    const std::span<const Brick> set = own_set();
+    for (std::size_t position = 0; position < set.size() - geometry_.arbiter; ++position) {
+      const Brick& peer = set[position];
+      if (peer.path.contains(',')) return {};
+      if (peer.id != brick_.id)
+        peers.push_back(fmt::format("{}={}:{}", position, peer.host, peer.path));
     }
     return fmt::format("{}", fmt::join(peers, ","));
   }

@@ -160,7 +160,11 @@ def test_cached_names_can_be_changed_before_heal_has_copied_them(box):
 @for_kinds("single", "replica2")
 def new_replicas_get_changes_that_arrive_after_heal(box, kind):
     volume, client = create(box.node(), kind), box.node(glusterd=False)
-    mount = client.mount(volume.node, "vol")
+    check_changes_after_heal(volume, client, client.mount(volume.node, "vol"))
+
+
+def check_changes_after_heal(volume, client, mount):
+    """Delays the client's requests until heal has filled the new replicas."""
     (mount / "file").write_text("old")
     (mount / "other").write_text("old")
     new = [volume.brick.with_name(f"new{number}") for number in range(3 - len(volume.bricks))]
@@ -179,5 +183,5 @@ def new_replicas_get_changes_that_arrive_after_heal(box, kind):
     volume.bricks = [*volume.bricks, *new]
     volume.node.gluster("volume", "heal", "vol")
     heal(volume)
-    for path in new:
-        assert ((path / "file").read_text(), (path / "other").stat().st_mode & 0o777) == ("new", 0o600)
+    found = [((path / "file").read_text(), (path / "other").stat().st_mode & 0o777) for path in volume.bricks]
+    assert found == [("new", 0o600)] * 3, found

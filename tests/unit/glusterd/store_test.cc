@@ -276,7 +276,8 @@ TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {
       const auto ours = files.find(entry.path().filename());
       ASSERT_NE(ours, files.end()) << entry.path();
       std::string text = ours->second;
-      for (const char* own : {"    option ashlar.generation ", "    option ashlar.place "})
+      for (const char* own : {"    option ashlar.generation ", "    option ashlar.place ",
+                              "    option ashlar.replicas "})
         for (std::size_t at = 0; (at = text.find(own)) != text.npos;)
           text.erase(at, text.find('\n', at) + 1 - at);
       EXPECT_EQ(text, text_of(entry.path())) << entry.path();

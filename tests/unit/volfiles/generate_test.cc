@@ -151,7 +151,8 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   for (VolumeBlock& block : generated->volumes)
     std::erase_if(block.options, [](const auto& option) {
       return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
-             option.key == "ashlar.generation" || option.key == "ashlar.place";
+             option.key == "ashlar.generation" || option.key == "ashlar.replicas" ||
+             option.key == "ashlar.place";
     });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);

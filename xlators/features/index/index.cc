@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 
 #include "protocol/bitrot.h"
 #include "protocol/brick/late_mark.h"
@@ -13,6 +14,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/disperse_keys.h"
+#include "protocol/fops/gone.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery/requests.h"
 
@@ -62,6 +64,9 @@ void Index::apply(const Options& options) {
   options_ = options;
   pending_ = Watchlist(both(options.watched64, options.watched_pending));
   dirty_ = Watchlist(options.watched_dirty);
+  replica_counters_.clear();
+  for (const auto name : std::views::split(options.replicas, ','))
+    replica_counters_.push_back("trusted.afr." + std::string(name.begin(), name.end()));
 }
 
 Result<Void> Index::init() {
@@ -469,7 +474,7 @@ void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& stat
     }
     if (known == 0) {
       may_purge = may_purge && kind != pending_index;
-    } else if (clean < known) {
+    } else if (clean < known || (kind == pending_index && has_other_blame(gfid, results))) {
       log_failure(add(gfid, kind, state));
       may_purge = false;
     } else if (kind != pending_index || !is_still_damaged(gfid)) {
@@ -477,6 +482,22 @@ void Index::apply_results(const Plan& plan, const Gfid& gfid, IndexedInode& stat
     }
   }
   if (may_purge) log_failure(purge(gfid));
+}
+
+/// Whether a replica may be blamed whose counter is not among the results of an xattrop. A client
+/// whose graph lacks a new replica must not remove the entry by which heal finds that blame.
+/// cost  0, or 1 getxattr in the child for each counter that the client has left out. Suspends.
+bool Index::has_other_blame(const Gfid& gfid, const Dict& results) {
+  std::vector<std::string> omitted;
+  for (const std::string& counter : replica_counters_)
+    if (!results.contains(counter)) omitted.push_back(counter);
+  return std::ranges::any_of(omitted, [&](const std::string& counter) {
+    Call call{.pid = pids::self_heal};
+    Getxattr op{.loc = Loc::of(inodes().intern(gfid)), .name_ = counter};
+    const Result<Getxattr::Reply> found = next(call, op);
+    if (!found) return found.error() != Errno::nodata && !is_gone(found.error());
+    return std::ranges::any_of(found->dict, [](const auto& one) { return !is_zero(one.second); });
+  });
 }
 
 Result<Void> Index::purge(const Gfid& gfid) {

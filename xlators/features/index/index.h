@@ -51,6 +51,7 @@ class Index final : public Xlator {
  public:
   struct Options {
     std::string base, watched64 = "trusted.ec.dirty", watched_dirty, watched_pending;
+    std::string replicas;
     Seconds checkpoint_interval{60};
     std::string mount_id;
     bool records_clean_stop = true;
@@ -62,6 +63,7 @@ class Index final : public Xlator {
             "Prefixes of xattrs that mean an operation under way"),
         key("xattrop-pending-watchlist", &Options::watched_pending,
             "Prefixes of xattrs that mean pending heal"),
+        key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
         key("checkpoint-interval", &Options::checkpoint_interval,
             "Time between syncs of the file system; 0 turns off recovery from power loss"),
         key("mount-id", &Options::mount_id,
@@ -207,10 +209,12 @@ class Index final : public Xlator {
   Result<Readdir::Reply> list(Call& call, F& op);
   void look_up_types(const Call& call, std::vector<DirEntry>& entries);
   Result<Void> remove_entry(const VirtualDirectory& parent, const std::string& entry);
+  bool has_other_blame(const Gfid& gfid, const Dict& results);
   Result<Void> check_name(const std::string& entry) const;
 
   Options options_;
   Watchlist pending_, dirty_;
+  std::vector<std::string> replica_counters_;  ///< The pending xattrs of the brick's set.
   IndexStore store_;
   DeferredEntries deferred_;
   HeldLocks held_locks_;

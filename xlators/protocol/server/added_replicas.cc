@@ -12,37 +12,39 @@
 namespace ashlar::server {
 namespace {
 
-/// Leaves out a thin arbiter, which has no files.
-std::set<std::string> replicas_in(std::string_view place) {
-  constexpr std::string_view label = "afr-pending-xattr ";
+std::set<std::string> replicas_in(std::string_view list) {
   std::set<std::string> names;
-  const std::size_t start = place.find(label);
-  if (start == std::string_view::npos) return names;
-  std::string_view list = place.substr(start + label.size());
-  list = list.substr(0, list.find_first_of(" ;"));
-  if (place.contains(" and thin-arbiter")) list = list.substr(0, list.rfind(','));
   for (const auto name : std::views::split(list, ',')) names.emplace(name.begin(), name.end());
   return names;
 }
 
+}  // namespace
+
+/// Every client, including GlusterFS's, sends the options of its volfile in the handshake. They
+/// lack the generation if the volfile came from GlusterFS or from a release before 0.3.0.
+bool AddedReplicas::Addition::follows(const Session& session) const {
+  const auto own = generation::Generation::parse(session.generation);
+  return own.is_known() ? own.is_superseded_by(generation) : connected.contains(session.identity);
+}
+
 /// Clients before 0.4.0 do not name their bricks.
-bool lacks(const Session& session, std::string_view replica) {
-  return !session.graph_bricks.empty() &&
-         std::ranges::none_of(std::views::split(session.graph_bricks, ' '),
+bool AddedReplicas::lacks(const Session& session, const std::string& replica) const {
+  if (session.graph_bricks.empty()) return additions_.at(replica).follows(session);
+  return std::ranges::none_of(std::views::split(session.graph_bricks, ' '),
                               [&](const auto& name) { return std::string_view(name) == replica; });
 }
 
-}  // namespace
-
-void AddedReplicas::follow(std::string_view before, std::string_view after) {
+void AddedReplicas::follow(std::string_view before, std::string_view after, const Addition& now) {
   const std::set<std::string> old = replicas_in(before), current = replicas_in(after);
-  std::erase_if(names_, [&](const std::string& name) { return !current.contains(name); });
+  std::erase_if(additions_, [&](const auto& added) { return !current.contains(added.first); });
+  if (old.empty()) return;  // the volfile came from an earlier release
   for (const std::string& name : current)
-    if (!old.contains(name)) names_.insert(name);
+    if (!old.contains(name)) additions_.emplace(name, now);
 }
 
 bool AddedReplicas::is_late(const Session& session) const {
-  return std::ranges::any_of(names_, [&](const std::string& name) { return lacks(session, name); });
+  return std::ranges::any_of(additions_,
+                             [&](const auto& added) { return lacks(session, added.first); });
 }
 
 void AddedReplicas::blame(const Session& session, const Call& call, const Effects& effects) const {
@@ -54,7 +56,7 @@ void AddedReplicas::blame(const Session& session, const Call& call, const Effect
     Xattrop op{.loc = Loc::of(InodePtr(object)),
                .flags = XattropFlags::add32,
                .xdata = late_mark::request()};
-    for (const std::string& name : names_)
+    for (const std::string& name : std::views::keys(additions_))
       if (lacks(session, name)) op.dict.set_bytes(DictKey("trusted.afr." + name), counters);
     Call own = caller_flags::for_housekeeping(call);
     own.deadline = never;  // the change has been made, even if its connection has ended

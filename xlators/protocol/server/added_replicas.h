@@ -2,11 +2,13 @@
 // (docs/internals/generations.md).
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "core/xlator.h"
+#include "protocol/cluster/generation.h"
 #include "protocol/fops/effects.h"
 #include "xlators/protocol/server/session.h"
 
@@ -14,13 +16,22 @@ namespace ashlar::server {
 
 /// The replicas that this brick's set has gained since the brick started.
 ///
-/// Promise  a replica that a client of 0.4.0 or later lacks is blamed for each of its changes. The
-///          blame follows the change, and heal withdraws only the blame that preceded its copy.
+/// Promise  a replica that a client's graph lacks is blamed for each of its changes. The blame
+///          follows the change, and heal withdraws only the blame that preceded its copy.
 ///          The reply does not wait for a blame that the disk has refused.
 class AddedReplicas {
  public:
-  /// Takes the brick's places (volfiles/brick_place.h) before and after a change of its options.
-  void follow(std::string_view before, std::string_view after);
+  /// The state of the brick when it learned of a replica.
+  struct Addition {
+    generation::Generation generation;
+    std::set<std::string> connected;  ///< The values of Session::identity.
+
+    /// Whether the session's graph was built before the addition.
+    bool follows(const Session& session) const;
+  };
+
+  /// Takes the values of the option ashlar.replicas before and after a reconfiguration.
+  void follow(std::string_view before, std::string_view after, const Addition& now);
   /// Whether the session's graph lacks one of these replicas.
   bool is_late(const Session& session) const;
   /// features/index repeats a blame that the disk refuses.
@@ -28,7 +39,9 @@ class AddedReplicas {
   void blame(const Session& session, const Call& call, const Effects& effects) const;
 
  private:
-  std::set<std::string> names_;
+  bool lacks(const Session& session, const std::string& replica) const;
+
+  std::map<std::string, Addition> additions_;  ///< By the name of the replica.
 };
 
 }  // namespace ashlar::server

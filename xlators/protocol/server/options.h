@@ -43,6 +43,7 @@ struct Options {
   std::string relay_peers;
   std::string generation;
   std::string place;
+  std::string replicas;
   std::string credential;
   std::string admission_rules;
   bool are_grants_read_only = false;
@@ -107,6 +108,7 @@ struct Options {
           "Set by glusterd: the keys that may connect, and their rights"),
       key(admission::read_only_option, &Options::are_grants_read_only,
           "Set by glusterd: no client with a credential may write"),
+      key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
       key("ashlar.place", &Options::place,
           "The translators that a client must have above the brick"),
       key("request-log", &Options::request_log,

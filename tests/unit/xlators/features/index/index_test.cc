@@ -40,6 +40,26 @@ TEST_F(IndexTest, RefusesToStartWithoutItsDirectory) {
   lane.run();
 }
 
+TEST_F(IndexTest, KeepsTheEntryForAReplicaThatTheClientDoesNotKnow) {
+  options["ashlar.replicas"] = "v-client-1,v-client-2";
+  const std::string new_key = "trusted.afr.v-client-2";
+  with_index([&] {
+    int reads = 0;
+    child->on<Getxattr>([&](Call&, Getxattr& op) -> Result<Getxattr::Reply> {
+      ++reads;
+      Getxattr::Reply reply;
+      reply.dict.set_bytes(DictKey(op.name_), counters[{op.loc.gfid(), op.name_}]);
+      return reply;
+    });
+    ASSERT_TRUE(xattrop(20, {{new_key, 1}}));
+    ASSERT_TRUE(xattrop(20, {{pending_key, 0}}));
+    EXPECT_EQ(entries("xattrop"), Names{text(20)});
+    ASSERT_TRUE(xattrop(20, {{pending_key, 0}, {new_key, -1}}));
+    EXPECT_TRUE(entries("xattrop").empty());
+    EXPECT_EQ(reads, 1);
+  });
+}
+
 TEST_F(IndexTest, HasTheEntryBeforeTheCounterIsRaised) {
   with_index([&] {
     before_xattrop = [&] {
