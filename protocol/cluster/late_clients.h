@@ -1,4 +1,4 @@
-// How a rebalance finds the clients whose graph lacks a new brick (docs/internals/generations.md).
+// How bricks find the clients whose graph lacks a new brick (docs/internals/generations.md).
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,8 @@ namespace ashlar::late_clients {
 /// In a SETVOLUME request: the names of the graph's protocol/client translators, separated by
 /// spaces. Unlike the generation, they cannot change during a connection.
 inline constexpr KeyName graph_bricks{"ashlar.graph-bricks"};
+/// In a SETVOLUME request: the number of bricks in the replica set, without a thin arbiter.
+inline constexpr KeyName replica_count{"ashlar.replica-count"};
 /// Asks a brick for a client with an earlier generation that lacks one of the request's
 /// `graph_bricks`. If there is one, the reply has its address under `address`.
 inline constexpr std::uint32_t query_ipc = 0x414c4301;

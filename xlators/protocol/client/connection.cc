@@ -328,6 +328,10 @@ Dict ProtocolClient::handshake_dict() {
   for (const ProtocolClient* leaf : all_bricks())
     if (!leaf->options_.generation.empty()) bricks.append(leaf->name()).append(" ");
   if (!bricks.empty()) dict.set_text(late_clients::graph_bricks, bricks);
+  for (const XlatorSpec& set : graph().spec())
+    if (set.type == "cluster/replicate" && std::ranges::count(set.children, name()) != 0)
+      dict.set_int(late_clients::replica_count,
+                   std::ssize(set.children) - (set.options.contains("thin-arbiter") ? 1 : 0));
   dict.set_int(sync_keys::counts_writes, 1);
   lag_.offer_keys(dict);
   if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 
 #include "core/log.h"
 #include "protocol/brick/late_mark.h"
@@ -20,26 +21,25 @@ std::set<std::string> replicas_in(std::string_view list) {
 
 }  // namespace
 
-/// Every client, including GlusterFS's, sends the options of its volfile in the handshake. They
-/// lack the generation if the volfile came from GlusterFS or from a release before 0.3.0.
-bool AddedReplicas::Addition::follows(const Session& session) const {
-  const auto own = generation::Generation::parse(session.generation);
-  return own.is_known() ? own.is_superseded_by(generation) : connected.contains(session.identity);
-}
-
-/// Clients before 0.4.0 do not name their bricks.
 bool AddedReplicas::lacks(const Session& session, const std::string& replica) const {
-  if (session.graph_bricks.empty()) return additions_.at(replica).follows(session);
-  return std::ranges::none_of(std::views::split(session.graph_bricks, ' '),
-                              [&](const auto& name) { return std::string_view(name) == replica; });
+  if (!session.graph_bricks.empty())
+    return std::ranges::none_of(
+        std::views::split(session.graph_bricks, ' '),
+        [&](const auto& name) { return std::string_view(name) == replica; });
+  // The brick disconnects a client whose place is outdated.
+  if (!session.place.empty()) return session.is_lost;
+  // Clients of GlusterFS and of releases before 0.4.0 send only the options of their volfile.
+  const auto own = generation::Generation::parse(session.generation);
+  return !own.is_known() || own.is_superseded_by(additions_.at(replica));
 }
 
-void AddedReplicas::follow(std::string_view before, std::string_view after, const Addition& now) {
+void AddedReplicas::follow(std::string_view before, std::string_view after,
+                           std::string_view generation) {
   const std::set<std::string> old = replicas_in(before), current = replicas_in(after);
   std::erase_if(additions_, [&](const auto& added) { return !current.contains(added.first); });
   if (old.empty()) return;  // the volfile came from an earlier release
   for (const std::string& name : current)
-    if (!old.contains(name)) additions_.emplace(name, now);
+    if (!old.contains(name)) additions_.emplace(name, generation::Generation::parse(generation));
 }
 
 bool AddedReplicas::is_late(const Session& session) const {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -21,17 +20,8 @@ namespace ashlar::server {
 ///          The reply does not wait for a blame that the disk has refused.
 class AddedReplicas {
  public:
-  /// The state of the brick when it learned of a replica.
-  struct Addition {
-    generation::Generation generation;
-    std::set<std::string> connected;  ///< The values of Session::identity.
-
-    /// Whether the session's graph was built before the addition.
-    bool follows(const Session& session) const;
-  };
-
   /// Takes the values of the option ashlar.replicas before and after a reconfiguration.
-  void follow(std::string_view before, std::string_view after, const Addition& now);
+  void follow(std::string_view before, std::string_view after, std::string_view generation);
   /// Whether the session's graph lacks one of these replicas.
   bool is_late(const Session& session) const;
   /// features/index repeats a blame that the disk refuses.
@@ -41,7 +31,8 @@ class AddedReplicas {
  private:
   bool lacks(const Session& session, const std::string& replica) const;
 
-  std::map<std::string, Addition> additions_;  ///< By the name of the replica.
+  /// For each replica, the generation in which this brick learned of it.
+  std::map<std::string, generation::Generation> additions_;
 };
 
 }  // namespace ashlar::server

@@ -198,10 +198,12 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
          (sender != own_process && session.is_trusted);
 }
 
-/// Records a change for the replicas that the client's graph lacks.
+/// Records a change for the replicas that the client's graph lacks. It is called before the change,
+/// without a reply, in case the change is interrupted. It is called again afterwards, because heal
+/// may have withdrawn the first blame.
 template <class F>
 void blame_added_replicas(Server& server, const Session& session, const Call& call, const F& op,
-                          const typename F::Reply& reply) {
+                          const typename F::Reply* reply) {
   if (!server.added_replicas().is_late(session)) return;
   const auto is_changelog = [](const auto& xattr) {
     return xattr.first.text().starts_with("trusted.afr.");
@@ -211,7 +213,7 @@ void blame_added_replicas(Server& server, const Session& session, const Call& ca
   Effects effects = effects_of(op);
   InodePtr file;
   if constexpr (AnyOf<F, Create, Put>) {  // these can truncate or fill a file that heal has copied
-    file = server.inodes().intern(reply.stat);
+    if (reply != nullptr) file = server.inodes().intern(reply->stat);
     effects.object = file.get();
     effects.data = Effects::Range::of(0);
   }
@@ -271,6 +273,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   bool asks_for_steps = false;
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Setattr, Fsetattr>)
     asks_for_steps = op.xdata.erase(compound_keys::has_steps);
+  if constexpr (ChangesObject<F> || ChangesNames<F>)
+    blame_added_replicas(server, session, call, op, nullptr);
   Result<typename F::Reply> outcome = run_logged(server, session, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());
@@ -279,7 +283,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
   if constexpr (ChangesObject<F> || ChangesNames<F>)
-    blame_added_replicas(server, session, call, op, *outcome);
+    blame_added_replicas(server, session, call, op, &*outcome);
   if constexpr (std::same_as<F, Fxattrop>) end_new_file(*session.brick, call, op, outcome->xdata);
   if constexpr (std::same_as<F, Create>)
     if (lock) lock->apply(*session.brick, call, op, *outcome);

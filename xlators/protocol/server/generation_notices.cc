@@ -42,6 +42,24 @@ Ipc::Reply Server::find_late_client(const Ipc& query) {
   return reply;
 }
 
+/// Delays the handshake of a client that knows a new replica before this brick does. Otherwise heal
+/// could fill that replica while AddedReplicas does not yet blame it for later changes. Suspends.
+/// errors  again: the brick's volfile has not arrived
+Result<Void> Server::await_new_replicas(const Dict& request) {
+  using generation::Generation;
+  const Generation theirs = Generation::parse(request.get_text(generation::key).value_or(""));
+  const std::int64_t count = request.get_int(late_clients::replica_count).value_or(0);
+  const auto knows_them = [&] {
+    return options_.replicas.empty() || std::ranges::count(options_.replicas, ',') + 1 >= count ||
+           !Generation::parse(options_.generation).is_superseded_by(theirs);
+  };
+  if (knows_them() || generation_changed_.wait_until(
+                          knows_them, lane().now() + generation::grace) == Wake::signaled)
+    return Void{};
+  return raise(Errno::again,
+               "the brick has not learned of its new replicas yet; check glusterd on its node");
+}
+
 void Server::describe_generation(Dict& notice) const {
   if (!options_.generation.empty()) notice.set_text(generation::key, options_.generation);
   if (!overdue_generation_.empty()) notice.set_text(generation::overdue, overdue_generation_);
@@ -63,6 +81,7 @@ void Server::announce_generation() {
 void Server::follow_generation(const std::string& before) {
   using generation::Generation;
   if (Generation::parse(before).digest == Generation::parse(options_.generation).digest) return;
+  generation_changed_.notify_all();
   seal_.clear();  // the removal may have been stopped
   announce_generation();
   nursery_.spawn([this, announced = options_.generation] {

@@ -170,6 +170,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return admitted ? raise(Errno::acces, "Authentication failed") : admitted;
   }
+  TRY_VOID(await_new_replicas(dict));
   if (Result<Void> placed = check_place(*session); !placed) {
     answer.set_int(handshake_keys::place, 1);
     return placed;

@@ -2,7 +2,6 @@
 #include "xlators/protocol/server/server.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
@@ -169,10 +168,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   tls_ = tls;
   const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
-  const auto connected = std::views::keys(identities_);
-  added_replicas_.follow(before.replicas, options_.replicas,
-                         {.generation = generation::Generation::parse(options_.generation),
-                          .connected = {connected.begin(), connected.end()}});
+  added_replicas_.follow(before.replicas, options_.replicas, options_.generation);
   follow_generation(before.generation);
   disconnect_misplaced_clients();
   enforce_rules();

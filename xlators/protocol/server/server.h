@@ -149,6 +149,7 @@ class Server final : public Xlator,
                          const Session& session) const;
   void describe_generation(Dict& notice) const;
   void announce_generation();
+  Result<Void> await_new_replicas(const Dict& request);
   void follow_generation(const std::string& before);
   void record_contention(const Client* holder);
   Nanos silence_max(const Session& session) const;
@@ -185,7 +186,7 @@ class Server final : public Xlator,
   std::map<std::string, int> identities_;
   /// The same for each Session::mount_epoch.
   std::map<std::pair<std::string, std::int64_t>, int> mount_epochs_;
-  Condition session_ended_;
+  Condition session_ended_, generation_changed_;
   std::uint64_t last_call_id_ = 0, retired_sources_ = 0;
   bool child_is_up_ = true;
   bool is_stopping_ = false;

@@ -114,6 +114,31 @@ TEST_F(BrickChangeTest, TheCtimeOfADirectoryIsRightAfterTheClockHasGoneBack) {
   });
 }
 
+TEST_F(BrickChangeTest, ABrickAdmitsAGraphWithANewReplicaOnlyWhenItKnowsThatReplica) {
+  bool has_volfile = false;
+  adapt_brick = [&](GraphSpec& spec) {
+    const bool is_late = !has_volfile && spec.front().options["directory"] == volume.bricks[0].path;
+    OptionMap& options = spec.back().options;
+    options["ashlar.generation"] = is_late ? "1-a" : "2-b";
+    std::string& replicas = options["ashlar.replicas"];
+    if (is_late) replicas.erase(replicas.rfind(','));
+  };
+  adapt_client = [](GraphSpec& spec) {
+    for (XlatorSpec& one : spec)
+      if (one.type == "protocol/client") one.options["ashlar.generation"] = "2-b";
+  };
+  run("replica3", [&] {
+    App app = mount("app", "off");
+    app.mkdir(app.name("before"));
+    EXPECT_FALSE(std::filesystem::exists(volume.bricks[0].path + "/before"));
+    has_volfile = true;
+    set_brick_option("storage.reserve", "0");
+    this_fiber::sleep_for(1s);
+    app.mkdir(app.name("after"));
+    EXPECT_TRUE(std::filesystem::exists(volume.bricks[0].path + "/after"));
+  });
+}
+
 /// The brick restarts with a newer volfile, so the client's graph is outdated when it reconnects.
 /// No next graph arrives that could find out whether the creation has taken effect.
 TEST_F(BrickChangeTest, AnOutdatedGraphReportsALoggedCreationWhoseConnectionBroke) {
