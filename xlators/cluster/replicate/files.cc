@@ -26,14 +26,10 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags,
     // A stale child may lack the object. One good child is then enough for reading.
     const ChildSet good = readable.data | readable.metadata;
     if ((opened & good).empty()) return std::unexpected(shortfall(group_, answers));
-    // If a good child lacks it, the object is being removed or replaced. Reads on a minority would
-    // fail later; with this error the caller looks up the name again.
-    ChildSet lacking = without_object(answers) & (good | group_.arbiters());
-    if (!lacking.empty() && (lacking & good).empty()) {
-      // The arbiter is never readable, so only the blame shows whether it has missed the object.
-      TRY(const ReplicaStates seen, replicas_.look(call, inode));
-      lacking -= accused(witnesses_of(seen), ChangeType::metadata);
-    }
+    // If a child has lost it since the assessment, the object is being removed or replaced. Reads
+    // on a minority would fail later; with this error the caller looks up the name again.
+    const ChildSet holders = good | (group_.arbiters() - readable.stale_arbiters);
+    const ChildSet lacking = without_object(answers) & holders;
     if (!lacking.empty()) return std::unexpected(answers[lacking.front()]->error());
   }
   typename F::Reply reply = std::move(**answers[opened.front()]);

@@ -77,6 +77,7 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
     readable.metadata -=
         judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;
   }
+  readable.stale_arbiters = arbiters - (answered(seen) - accused(witnesses, ChangeType::metadata));
   if (!is_dir) readable.metadata -= with_other_nlink(seen, answered(seen));
   if (const ChildSet intact = readable.data - with_loss(seen); !intact.empty())
     readable.data = intact;

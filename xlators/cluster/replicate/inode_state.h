@@ -29,6 +29,7 @@ struct Readable {
   bool has_unverified = false;
   /// A replica without blame is dirty for metadata, see Replicate::settle_attributes().
   bool has_dirty_attributes = false;
+  ChildSet stale_arbiters = {};  ///< An arbiter that has not shown the object, or is blamed.
   ChildSet of(ChangeType type) const { return type == ChangeType::metadata ? metadata : data; }
   friend bool operator==(const Readable&, const Readable&) = default;
 };

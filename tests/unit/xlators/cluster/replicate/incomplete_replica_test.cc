@@ -670,6 +670,22 @@ TEST_F(IncompleteReplicaTest, AnOpenFailsIfTheArbiterHasJustRemovedTheFileAndABr
     });
 }
 
+/// On a new disk, no counter of the file blames the arbiter until heal has reached its directory.
+TEST_F(IncompleteReplicaTest, AFileIsNotStaleBecauseANewArbiterLacksIt) {
+  with({.has_arbiter = true}, [&](GroupClient& client) {
+    without(2, [&] { make_file(client, "f", "content"); });
+    for (const std::size_t brick : {0, 1})
+      set_xattr(group->path(brick) + "/f", "trusted.afr." + SimGroup::child(2),
+                std::string(12, '\0'));
+    group->stop(1);
+    settle();
+    SimGroup::gate(*graph, 2).before = [](std::string_view fop) {
+      return fop == Entrylk::name ? Errno::notconn : Errno::ok;  // the lookup cannot heal the name
+    };
+    EXPECT_EQ(outcome(client, Open{.loc = Loc::of(named(client, "f").inode)}), Errno::ok);
+  });
+}
+
 TEST_F(IncompleteReplicaTest, AnOpenFileIsNotStaleBecauseAMinorityLacksIt) {
   for (const bool is_quorum_up : {false, true})
     with({}, [&](GroupClient& client) {
