@@ -31,6 +31,15 @@
 #include "xlators/cluster/distribute/retry_limits.h"
 
 namespace ashlar::distribute {
+namespace {
+
+/// Makes the brick create the name only if the parent has this range in `xattr`. A namespace lock
+/// does not ensure that, because the request is resent if the lock's connection breaks.
+void expect_range(Dict& xdata, const std::string& xattr, const Range& range) {
+  xdata.set_bytes(create_keys::parent_xattr, xattr + '\0' + range.bytes());
+}
+
+}  // namespace
 
 template <class F>
 Result<typename F::Reply> CreateFops::make(Call& call, F& op, std::optional<Child> chosen) {
@@ -198,7 +207,11 @@ Result<typename F::Reply> CreateFops::make_elsewhere(Call& call, F& op, Child ta
   if (file.gfid.is_null())
     return raise(Errno::inval, "the request to create a file has no gfid-req");
   TRY(NamespaceLock lock, lock_free_name(call, op.loc));
-  if (target == lock.hashed[0]) return at(target, call, op);
+  if (target == lock.hashed[0]) {
+    F checked = op;
+    expect_range(checked.xdata, xattrs_.layout, lock.ranges[0]);
+    return at(target, call, checked);
+  }
   TRY_VOID(linkto_.make_linkto(lock.call, op.loc, lock.hashed[0], target, file));
   // An fsync of the file will not reach its linkto file, without which a lookup may miss it.
   const Result<Void> synced = durability_.sync_new_name(call, op.loc, file.gfid, lock.hashed[0]);
@@ -252,7 +265,7 @@ Result<typename F::Reply> CreateFops::at_checked(Child hashed, Call& call, F& op
   Nursery nursery;
   nursery.spawn([&] { is_current = directories_.has_range(call, loc.parent, hashed, range); });
   Call own = call;
-  op.xdata.set_bytes(create_keys::parent_xattr, xattrs_.layout + '\0' + range.bytes());
+  expect_range(op.xdata, xattrs_.layout, range);
   Result<typename F::Reply> reply = at(hashed, own, op);
   nursery.join();
   // A subvolume that cannot report its range did not create the name either.
@@ -285,6 +298,7 @@ Result<Mkdir::Reply> CreateFops::fop(Call& call, Mkdir& op) {
       }
       return make_directory(call, op, lock);
     });
+    if (!made && is_stale_layout(made.error())) continue;  // the next lock reads the new ranges
     if (made || made.error() != Errno::exist) return made;
     TRY(const Place place, lookup_.find(call, op.loc, {}));
     if (place.exists()) return made;
@@ -346,6 +360,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Namespace
   };
   Mkdir first = copy_for(hashed);
   first.xdata.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
+  expect_range(first.xdata, xattrs_.layout, lock.ranges[0]);
   Call own = call;
   TRY(Mkdir::Reply made, at(hashed, own, first));
   const std::vector<Child> others = others_than(hashed);

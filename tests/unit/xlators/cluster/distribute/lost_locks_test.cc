@@ -1,4 +1,7 @@
 // A client loses its locks in the middle of an operation, and another client takes them.
+#include <sys/xattr.h>
+
+#include <array>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -163,6 +166,26 @@ TEST_F(LostLocks, AMkdirIsCompletedUnderANewLock) {
     ASSERT_TRUE(user.mkdir(name));
     EXPECT_TRUE(has_lost && is_on(1, name) && is_on(2, name));
     for (int i = 0; i < 9; ++i) EXPECT_TRUE(user.make_file(name + "/" + std::to_string(i), "x"));
+  });
+}
+
+TEST_F(LostLocks, AMkdirDoesNotTakeANameThatHashesElsewhereByNow) {
+  with(2, [&] {
+    PathClient other = client(), user = gated_client();
+    ASSERT_TRUE(other.mkdir("d"));
+    const std::string name = "d/" + name_on(0, "d", "name");
+    gate(0).before = lose_at("mkdir", 2, [&] {
+      const std::array swapped = {range_on(1, "d")->bytes(), range_on(0, "d")->bytes()};
+      for (const std::size_t brick : {0, 1})
+        EXPECT_EQ(::setxattr(on_brick(brick, "d").c_str(), "trusted.glusterfs.dht",
+                             swapped[brick].data(), swapped[brick].size(), 0),
+                  0);
+      EXPECT_TRUE(other.make_file(name, "content"));
+    });
+    EXPECT_EQ(outcome_of(user.mkdir(name)), Errno::exist);
+    EXPECT_TRUE(has_lost);
+    EXPECT_FALSE(is_on(0, name));
+    EXPECT_EQ(client().content(name).value_or("nothing"), "content");
   });
 }
 
