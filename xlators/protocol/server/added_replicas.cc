@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ranges>
 #include <set>
+#include <utility>
 
 #include "core/log.h"
 #include "protocol/brick/late_mark.h"
@@ -47,7 +48,12 @@ bool AddedReplicas::is_late(const Session& session) const {
                              [&](const auto& added) { return lacks(session, added.first); });
 }
 
-void AddedReplicas::blame(const Session& session, const Call& call, const Effects& effects) const {
+void AddedReplicas::blame(Session& session, const Call& call, const Effects& effects) const {
+  if (!std::exchange(session.has_late_changes, true))
+    Log("server").info(
+        "client {} does not know the new replicas; until it has the new volfile, its changes reach "
+        "them by self-heal",
+        session.client->uid());
   const auto add = [&](Inode* object, bool data, bool metadata, bool entries) {
     if (object == nullptr || !(data || metadata || entries)) return;
     std::string counters;

@@ -26,7 +26,7 @@ class AddedReplicas {
   bool is_late(const Session& session) const;
   /// features/index repeats a blame that the disk refuses.
   /// Suspends; cost 1 xattrop for each changed object and directory
-  void blame(const Session& session, const Call& call, const Effects& effects) const;
+  void blame(Session& session, const Call& call, const Effects& effects) const;
 
  private:
   bool lacks(const Session& session, const std::string& replica) const;

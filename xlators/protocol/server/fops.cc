@@ -198,11 +198,27 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
          (sender != own_process && session.is_trusted);
 }
 
+/// Returns nothing if the request is permitted and is meant for the brick's translators.
+std::optional<Result<Ipc::Reply>> answer_ipc(Server& server, Session& session, Call& call,
+                                             Ipc& op) {
+  const ipc_requests::Row* request = ipc_requests::find(op.op);
+  if (request && !may_send(session, call, request->sender))
+    return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
+  if (op.op == thin_arbiter_report::ipc) {
+    session.lacks_thin_arbiter = op.xdata.get_int(thin_arbiter_report::is_reached) == 0;
+    return Ipc::Reply{};
+  }
+  if (op.op == seal::set_ipc) return server.seal().set(server.lane());
+  if (op.op == late_clients::query_ipc) return server.find_late_client(op);
+  if (op.op == lag::check_ipc) return server.serve_check(call, op);
+  return std::nullopt;
+}
+
 /// Records a change for the replicas that the client's graph lacks. It is called before the change,
 /// without a reply, in case the change is interrupted. It is called again afterwards, because heal
 /// may have withdrawn the first blame.
 template <class F>
-void blame_added_replicas(Server& server, const Session& session, const Call& call, const F& op,
+void blame_added_replicas(Server& server, Session& session, const Call& call, const F& op,
                           const typename F::Reply* reply) {
   if (!server.added_replicas().is_late(session)) return;
   const auto is_changelog = [](const auto& xattr) {
@@ -234,18 +250,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   }
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == request_log::outcome.text) return report_outcome(server, session, op);
-  if constexpr (std::same_as<F, Ipc>) {
-    const ipc_requests::Row* request = ipc_requests::find(op.op);
-    if (request && !may_send(session, call, request->sender))
-      return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
-    if (op.op == thin_arbiter_report::ipc) {
-      session.lacks_thin_arbiter = op.xdata.get_int(thin_arbiter_report::is_reached) == 0;
-      return Ipc::Reply{};
-    }
-    if (op.op == seal::set_ipc) return server.seal().set(server.lane());
-    if (op.op == late_clients::query_ipc) return server.find_late_client(op);
-    if (op.op == lag::check_ipc) return server.serve_check(call, op);
-  }
+  if constexpr (std::same_as<F, Ipc>)
+    if (auto answer = answer_ipc(server, session, call, op)) return *std::move(answer);
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd &&
         (session.has_grant || server.throttle().is_limited(*op.fd->inode())))

@@ -91,6 +91,7 @@ struct Session final : Slot {
   bool repeats_its_work = false;      ///< See lag::repeats_its_work().
   bool is_watched = false;            ///< Server::follow_client() runs.
   bool is_contended = false;          ///< Other clients may be waiting for its locks.
+  bool has_late_changes = false;      ///< See AddedReplicas.
   bool is_lost = false;
   std::optional<std::int64_t> lag_number;  ///< See lag::session.
   std::int64_t ping_timeout_s = 0;         ///< See lag::ping_timeout.
