@@ -81,6 +81,7 @@ static void the_working_directory_is_the_instances(void **state) {
   assert_string_equal(glfs_getcwd(fs, again, sizeof again), path);
   assert_errno(ENOTDIR, glfs_chdir(fs, "here"));
   assert_ok(glfs_rename(fs, "../x", "../../moved"));
+  assert_string_equal(strrchr(glfs_getcwd(fs, again, sizeof again), '/'), "/moved");
   assert_ok(glfs_rename(fs, "../moved", "../w/x"));
   assert_ok(glfs_chdir(fs, home));
   char *real = glfs_realpath(fs, "to-x/../x/here", NULL);

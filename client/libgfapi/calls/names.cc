@@ -1,6 +1,7 @@
 // The calls that create, rename and remove names by path, and those for the working directory.
 #include "client/libgfapi/calls/names.h"
 
+#include <algorithm>
 #include <climits>
 #include <cstring>
 
@@ -50,7 +51,14 @@ Result<Void> remove_directory(Request& request, Loc loc) {
 
 Result<Void> rename(Request& request, Loc from, Loc to) {
   Rename move{.from = std::move(from), .to = std::move(to)};
-  TRY_VOID(request.send(move));
+  TRY(const Rename::Reply moved, request.send(move));
+  Trail& working = request.volume().working_directory;
+  if (std::ranges::none_of(working, [&](const auto& step) { return step.gfid == moved.stat.gfid; }))
+    return Void{};
+  // The rename has succeeded even if the new path is unknown. Relative paths then still work.
+  const Gfid directory = working.back().gfid;
+  Result<Trail> now = request.trail_of(directory);
+  if (now && !working.empty() && working.back().gfid == directory) working = *std::move(now);
   return Void{};
 }
 
