@@ -10,6 +10,7 @@
 #include "protocol/s3/keys.h"
 #include "protocol/s3/sorted_window.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/check/name_check.h"
 #include "xlators/cluster/distribute/clones.h"
 #include "xlators/cluster/distribute/commands.h"
@@ -44,6 +45,15 @@ Result<Rename::Reply> name_on_single(Durability& durability, const Call& call, R
 bool is_new_lock(const Lk& op) {
   return op.cmd != LockCmd::getlk && op.flock.type != Flock::unlock &&
          !op.xdata.contains(keys::lock_reclaim);
+}
+
+/// Sends the request, and completes a short read, which callers would take for the end of the file.
+template <class F, class Send>
+Result<typename F::Reply> in_full(F& op, std::string_view origin, Send send) {
+  if constexpr (std::same_as<F, Read>)
+    return cluster::read_whole(op, origin, send);
+  else
+    return send(op);
 }
 
 }  // namespace
@@ -86,7 +96,8 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
       if (is_new_lock(op) && !call.is_internal() && !inode->is_dir())
         op.xdata.set_int(lock_keys::shortcuts, 1);
     if constexpr (ChangesData<F> || std::same_as<F, Read>)
-      if (is_single()) return parts_.migration.on_single(call, op);
+      if (is_single())
+        return in_full(op, name(), [&](F& part) { return parts_.migration.on_single(call, part); });
     if (is_single()) return next(call, op);
     if (inode->type() == 0) {
       Call own = as_root(call);
@@ -98,7 +109,7 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     if constexpr (Allocates<F>)
       return Overflow(migrator_parts(), parts_.migration).on_file(call, op);
     else
-      return parts_.migration.on_file(call, op);
+      return in_full(op, name(), [&](F& part) { return parts_.migration.on_file(call, part); });
   }
 }
 

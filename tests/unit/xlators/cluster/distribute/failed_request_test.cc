@@ -35,6 +35,26 @@ class FailedRequest : public MoveTest {
   bool has_failed_ = false;
 };
 
+/// A brick of GlusterFS returns the bytes before a bad sector, and fails the read that begins there.
+TEST_F(FailedRequest, AShortReadDoesNotPassForTheEndOfTheFile) {
+  for (const std::size_t count : {1, 2})
+    with(count, [&] {
+      PathClient user = gated_client();
+      ASSERT_TRUE(user.make_file("f", "good bad"));
+      for (std::size_t brick = 0; brick < count; ++brick) {
+        gate(brick).on_read = [](const Read&, Read::Reply& reply) {
+          reply.data = reply.data.slice(0, 4);
+          reply.at_end = false;
+        };
+        gate(brick).on_bytes = [](std::string_view, std::uint64_t offset, std::uint64_t) {
+          return offset == 4 ? Errno::io : Errno::ok;
+        };
+      }
+      const Result<std::string> content = user.content("f");
+      EXPECT_TRUE(!content && content.error() == Errno::io) << count;
+    });
+}
+
 TEST_F(FailedRequest, ADirectoryWithOneCopyIsNotReportedAsMissing) {
   sweep(2, [&] {
     ASSERT_TRUE(client({0}).mkdir("d"));
