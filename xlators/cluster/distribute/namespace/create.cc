@@ -16,6 +16,7 @@
 #include <algorithm>
 
 #include "protocol/classes/keys.h"
+#include "protocol/cluster/shard_directory.h"
 #include "protocol/entry_keys.h"
 #include "protocol/georep.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -360,7 +361,8 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Namespace
   };
   Mkdir first = copy_for(hashed);
   first.xdata.set_bytes(DictKey(xattrs_.mds), std::string(4, '\0'));
-  expect_range(first.xdata, xattrs_.layout, lock.ranges[0]);
+  // For a subdirectory mount, the bricks create the directory of shards in another parent.
+  if (gfid != shard::directory_gfid) expect_range(first.xdata, xattrs_.layout, lock.ranges[0]);
   Call own = call;
   TRY(Mkdir::Reply made, at(hashed, own, first));
   const std::vector<Child> others = others_than(hashed);
