@@ -41,7 +41,10 @@ Result<typename F::Reply> Transaction<F>::merge(Answers<F>& answers, ChildSet go
     const ChildSet replicas = good - group_.arbiters();
     // An existing file may be stale on some of the children.
     if (is_new_object(op_, reply.stat))
-      replicas_.learn(*made, {.data = replicas, .metadata = replicas}, replicas_.epoch());
+      replicas_.learn(
+          *made,
+          {.data = replicas, .metadata = replicas, .stale_arbiters = group_.arbiters() - good},
+          replicas_.epoch());
     if constexpr (std::same_as<F, Put>) {
       if (!replicas.empty() && !replicas.contains(child))
         reply.stat = (*answers[replicas.front()])->stat;  // an arbiter's file is empty
