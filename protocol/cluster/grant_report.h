@@ -27,7 +27,8 @@ struct GrantReport {
 
   /// A hash of the names and gfids that the delegation covers on this brick.
   std::uint64_t entries = 0;
-  /// The objects that are dirty or blame a brick. They can include the directory.
+  /// The objects that are dirty or blame a brick, and files with hard links while any object of the
+  /// brick needs heal. They can include the directory.
   std::vector<Gfid> unsettled;
   /// The brick is unverified, or an object is unsettled for another reason than a change that the
   /// client itself has under way.

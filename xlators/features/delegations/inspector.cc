@@ -211,6 +211,9 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
       if (entry.name == "." || entry.name == "..") continue;
       if (!entry.stat.is_valid()) return refusal("an entry is being changed or has no gfid");
       TRY_VOID(check_object(call, sender, findings, entry.stat.gfid, entry.dict));
+      // If a brick has missed a link or an unlink, only the directory of that name shows it.
+      if (reads_counters && !entry.stat.is_dir() && entry.stat.nlink > 1)
+        findings.report.unsettled.push_back(entry.stat.gfid);
       findings.objects.push_back(entry.stat.gfid);
       add_to_hash(findings.report, directory->gfid(), entry.name, entry.stat.gfid);
     }

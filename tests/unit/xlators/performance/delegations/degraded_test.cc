@@ -111,6 +111,23 @@ TEST_P(DegradedLayoutTest, FilesAreCachedWhileABrickIsDownOrStaleOrUnverified) {
   });
 }
 
+TEST_F(DegradedTest, TheLinkCountOfABrickThatHasMissedALinkIsNotCached) {
+  run_layout("arbiter", [&] {
+    App writer = mount("writer", "off");
+    fill(writer, "d", 1);
+    const InodePtr elsewhere = writer.mkdir(writer.name("e"));
+    this_fiber::sleep_for(3s);
+    set_reachable("writer", 0, false);
+    writer.send(Link{.from = writer.at("d/f0"), .to = Loc::of(elsewhere, "link")});
+    this_fiber::sleep_for(3s);
+    stop_brick(1);
+    App reader = mount("reader");
+    reader.list(reader.at("d").inode);
+    EXPECT_EQ(reader.stat("d/f0").nlink, 2U);
+    EXPECT_TRUE(can_cache(reader));
+  });
+}
+
 TEST_F(DegradedTest, OnlyTheEntriesThatNeedHealAreLookedUp) {
   run("replica3", [&] {
     App writer = mount("writer", "off");
