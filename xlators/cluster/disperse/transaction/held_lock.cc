@@ -48,6 +48,17 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
   lock_.counters = query_counters(dirty);
   lock_.undo.set_bytes(keys::dirty, encode(Counters{}.minus(dirty)));
   LockOutcome outcome = change ? change->lock(lock_) : wait_lock(group_, lock_, group_.up());
+  const ChildSet returned = group_.up() - group_.same_session(group_.up(), sessions_);
+  if (change == nullptr && !returned.empty()) {
+    // Otherwise that brick would miss the changes, although other clients may rely on it by now.
+    reached("disperse: a lock is requested again, because a brick has connected meanwhile");
+    for (const std::size_t child : returned& succeeded(outcome.counted))
+      outcome.counted[child].reset();  // a restart may have lost the count
+    cluster::undo_lock(group_, lock_, outcome);
+    sessions_ = group_.sessions();
+    generation_ = group_.generation();
+    outcome = wait_lock(group_, lock_, group_.up());
+  }
   locked_ = outcome.granted;
   lacking_ = outcome.lacking;
   granted_at_ = last_use = group_.lane().now();
@@ -57,8 +68,6 @@ Result<Void> HeldLock::begin(bool writes, SetattrWithLock* change) {
         outcome.error == Errno::badfd && group_.is_enough(locked_ | (group_.all() - group_.up()));
     cluster::undo_lock(group_, lock_, outcome);
     locked_ = {};
-    const bool has_new_brick = group_.same_session(group_.up(), sessions_) != group_.up();
-    if (has_new_brick && change == nullptr) return begin(writes, change);
     if (awaits_brick) return group_.raise(Errno::notconn);
     return std::unexpected(group_.relevant_error(outcome.error, outcome.lacking));
   }

@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
 #include "core/invariant.h"
+#include "core/reached.h"
 #include "protocol/brick/late_mark.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound/rmdir_steps.h"
@@ -104,6 +105,17 @@ Result<Void> HeldLock::begin(SetattrWithLock* change) {
   LockOutcome outcome = change           ? change->lock(lock_)
                         : plan_.gives_up ? try_lock(group_, lock_, group_.up())
                                          : wait_lock(group_, lock_, group_.up());
+  const bool has_waited = change == nullptr && !plan_.gives_up;
+  const ChildSet returned = group_.up() - group_.same_session(group_.up(), sessions_);
+  if (has_waited && !returned.empty()) {
+    // Otherwise that brick would miss the changes, although other clients may rely on it by now.
+    reached("replicate: a lock is requested again, because a brick has connected meanwhile");
+    for (const std::size_t child : returned& succeeded(outcome.counted))
+      outcome.counted[child].reset();  // a restart may have lost the count
+    undo_lock(group_, lock_, outcome);
+    prepare_request();
+    outcome = wait_lock(group_, lock_, group_.up());
+  }
   locked_ = outcome.granted;
   began_at_ = last_use = group_.lane().now();
   const bool has_quorum = replicas_.has_quorum(lock_.call, inode(), members(),

@@ -1536,5 +1536,27 @@ TEST_F(IncompleteReplicaTest, ABrickThatReturnsDuringALockRequestReplacesOneThat
     });
 }
 
+TEST_F(IncompleteReplicaTest, ABrickThatReturnsDuringALockRequestGetsTheChange) {
+  for (const std::size_t redundancy : {0, 1})
+    with({.bricks = 3, .redundancy = redundancy}, [&](GroupClient& client) {
+      make_file(client, "f", "old");
+      const FdPtr fd = open_file(client, "f");
+      settle();
+      group->stop(2);
+      settle();
+      bool has_returned = false;
+      SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+        if (!fop.ends_with("inodelk") || std::exchange(has_returned, true)) return Errno::ok;
+        group->start(2);
+        settle();
+        return Errno::ok;
+      };
+      SimGroup::gate(*graph, 2).seen.clear();
+      EXPECT_TRUE(client.write(fd, 0, "new")) << redundancy;
+      EXPECT_EQ(std::ranges::count(SimGroup::gate(*graph, 2).seen, Write::name), 1) << redundancy;
+      SimGroup::gate(*graph, 1).before = {};
+    });
+}
+
 }  // namespace
 }  // namespace ashlar
