@@ -170,6 +170,48 @@ static void who_gives_a_lease_back_may_write_before(void **state) {
   assert_ok(glfs_fini(other));
 }
 
+static void *truncate_as_second_owner(void *fs) {
+  glfs_setfsleaseid(two_id);
+  return (void *)(intptr_t)glfs_truncate(fs, "shared", 1);
+}
+
+static void *empty_as_second_owner(void *fs) {
+  glfs_fd_t *fd = open_as(fs, "shared", O_WRONLY | O_TRUNC, two_id);
+  return (void *)(intptr_t)(fd ? glfs_close(fd) : -1);
+}
+
+static void *write_as_second_owner(void *fs) {
+  glfs_object_t *object = object_of(fs, "shared");
+  glfs_setfsleaseid(two_id);
+  const ssize_t written = glfs_h_anonymous_write(fs, object, "f", 1, 0);
+  glfs_h_close(object);
+  return (void *)(intptr_t)(written - 1);
+}
+
+static void write_back_before(glfs_t *fs, void *(*change)(void *), const char *expected) {
+  pthread_t changer;
+  void *status;
+  glfs_fd_t *fd = keep(fs, "shared");
+  assert_int_equal(pthread_create(&changer, NULL, change, fs), 0);
+  await_recall();
+  assert_int_equal(glfs_pwrite(fd, "new", 3, 0, 0, NULL, NULL), 3);
+  assert_ok(glfs_fsync(fd, NULL, NULL));
+  assert_int_equal(lease(fd, GLFS_GET_LEASE, 0, one_id), GLFS_RW_LEASE);
+  assert_ok(lease(fd, GLFS_UNLK_LEASE, GLFS_RW_LEASE, one_id));
+  assert_int_equal(pthread_join(changer, &status), 0);
+  assert_null(status);
+  assert_ok(glfs_close(fd));
+  assert_string_equal(text_of(fs, "shared"), expected);
+  assert_ok(glfs_unlink(fs, "shared"));
+  assert_int_equal(glfs_upcall_unregister(fs, GLFS_EVENT_RECALL_LEASE), GLFS_EVENT_RECALL_LEASE);
+}
+
+static void the_holder_writes_back_before_another_owner_in_its_instance(void **state) {
+  write_back_before(*state, truncate_as_second_owner, "n");
+  write_back_before(*state, empty_as_second_owner, "");
+  write_back_before(*state, write_as_second_owner, "few");
+}
+
 static void changes_wait_too(void **state) {
   struct timespec began, ended;
   glfs_t *fs = *state, *other = begin_beside(fs);
@@ -210,6 +252,7 @@ int lease_tests(void) {
       cmocka_unit_test(leases_are_taken_and_given_back),
       cmocka_unit_test(who_wants_the_file_waits_for_its_return),
       cmocka_unit_test(who_gives_a_lease_back_may_write_before),
+      cmocka_unit_test(the_holder_writes_back_before_another_owner_in_its_instance),
       cmocka_unit_test(changes_wait_too),
       cmocka_unit_test(objects_have_leases),
   };

@@ -146,6 +146,7 @@ Result<Void> lease(Request& request, const InodePtr& inode, glfs_lease_t& asked)
   Lease op{.loc = Loc::of(inode), .lease = data};
   TRY(const Lease::Reply reply, request.send(op));
   if (data.cmd == lease_cmd::set) request.volume().has_leases = true;
+  request.volume().held_leases.record(inode->gfid(), data);
   asked.lease_type = static_cast<glfs_lease_types_t>(reply.lease.lease_type);
   return Void{};
 }

@@ -17,6 +17,7 @@
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/lock_records.h"
 #include "xlators/mount/front/sync_errors.h"
+#include "client/libgfapi/request/held_leases.h"
 
 struct glfs_fd;
 
@@ -108,6 +109,7 @@ class Volume {
   /// Set once the program has taken a lease; from then on every fop carries the caller's lease id.
   /// Until then fops carry none, which lets write-behind aggregate the writes.
   bool has_leases = false;
+  HeldLeases held_leases;
   SetidFiles setid_files;
   front::SyncErrors sync_errors;
   PausedListings paused_listings;
