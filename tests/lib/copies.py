@@ -7,7 +7,7 @@ import stat
 _BLOCK = 1 << 16
 # Each brick's own, or written by each brick on its own clock.
 _OWN_XATTRS = ("trusted.glusterfs.volume-id", "trusted.SGI_ACL_", "security.selinux", "trusted.afr.",
-               "trusted.ashlar.posix-locks")
+               "trusted.ashlar.posix-locks", "trusted.ashlar.replicas")
 _MDATA = "trusted.glusterfs.mdata"
 _HIDDEN = (".glusterfs", ".glusterfs-anonymous-inode-")
 

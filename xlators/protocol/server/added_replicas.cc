@@ -10,9 +10,13 @@
 #include "protocol/brick/late_mark.h"
 #include "protocol/caller_flags.h"
 #include "protocol/fops/gone.h"
+#include "protocol/cluster/late_clients.h"
+#include <fcntl.h>
 
 namespace ashlar::server {
 namespace {
+
+using late_clients::replicas_xattr;
 
 std::set<std::string> replicas_in(std::string_view list) {
   std::set<std::string> names;
@@ -30,17 +34,74 @@ bool AddedReplicas::lacks(const Session& session, const std::string& replica) co
   // The brick disconnects a client whose place is outdated.
   if (!session.place.empty()) return session.is_lost;
   // Clients of GlusterFS and of releases before 0.4.0 send only the options of their volfile.
+  if (session.known_replicas.contains(replica)) return false;
   const auto own = generation::Generation::parse(session.generation);
   return !own.is_known() || own.is_superseded_by(additions_.at(replica));
 }
 
-void AddedReplicas::follow(std::string_view before, std::string_view after,
-                           std::string_view generation) {
-  const std::set<std::string> old = replicas_in(before), current = replicas_in(after);
-  std::erase_if(additions_, [&](const auto& added) { return !current.contains(added.first); });
-  if (old.empty()) return;  // the volfile came from an earlier release
-  for (const std::string& name : current)
-    if (!old.contains(name)) additions_.emplace(name, generation::Generation::parse(generation));
+void AddedReplicas::follow(std::string_view replicas, std::string_view generation) {
+  if (replicas.empty()) return;  // the set cannot grow, or the volfile came from an earlier release
+  const std::set<std::string> old = std::exchange(replicas_, replicas_in(replicas));
+  generation_ = generation::Generation::parse(generation);
+  std::erase_if(additions_, [&](const auto& added) { return !replicas_.contains(added.first); });
+  for (const std::string& name : replicas_)
+    if (!old.empty() && !old.contains(name)) additions_.emplace(name, generation_);
+}
+
+Result<Void> AddedReplicas::load(Xlator& storage) {
+  Call own = caller_flags::for_housekeeping();
+  Getxattr get{.loc = Loc::of(storage.graph().inodes().root()), .name_ = std::string(replicas_xattr.text)};
+  const Result<Getxattr::Reply> found = storage.fop(own, get);
+  if (!found && found.error() != Errno::nodata) return std::unexpected(found.error());
+  stored_ = found ? found->dict.get_bytes(replicas_xattr).value_or("") : "";
+  std::set<std::string> unlisted = replicas_;
+  for (const std::string& entry : replicas_in(*stored_)) {
+    const std::string name = entry.substr(0, entry.find('='));
+    if (unlisted.erase(name) != 0 && name != entry)
+      additions_.emplace(name, generation::Generation::parse(entry.substr(name.size() + 1)));
+  }
+  if (unlisted == replicas_) return Void{};  // the xattr is missing, or that of another volume
+  for (const std::string& name : unlisted) additions_.emplace(name, generation_);
+  return Void{};
+}
+
+Result<Void> AddedReplicas::store(Xlator& storage) {
+  std::string text;
+  for (const std::string& name : replicas_) {
+    text += text.empty() ? name : ',' + name;
+    if (additions_.contains(name)) text += '=' + additions_.at(name).text();
+  }
+  if (text == stored_) return Void{};
+  Call own = caller_flags::for_housekeeping();
+  const InodePtr root = storage.graph().inodes().root();
+  Setxattr set{.loc = Loc::of(root)};
+  set.dict.set_bytes(replicas_xattr, text);
+  TRY_VOID(storage.fop(own, set));
+  Fsyncdir sync{.fd = Fd::anonymous(root, O_DIRECTORY)};
+  TRY_VOID(storage.fop(own, sync));
+  stored_ = text;
+  return Void{};
+}
+
+void AddedReplicas::load_and_store(Xlator& brick) {
+  if (replicas_.empty()) return;
+  // This is no change of the volume, so no translator should refuse, delay or report it.
+  Xlator* storage = &brick;
+  while (!storage->children().empty()) storage = storage->children().front();
+  const std::scoped_lock one_at_a_time(storing_);
+  Result<Void> done = stored_ ? Void{} : load(*storage);
+  if (done) done = store(*storage);
+  if (!done)
+    Log("server").error(
+        "cannot update {}; remount the clients of GlusterFS and of earlier releases after you "
+        "raise the replica count: {}",
+        replicas_xattr.text, describe(done.error()));
+}
+
+void AddedReplicas::learn_from(Session& session, const Dict& requested) const {
+  if (!is_older_client(session)) return;
+  for (const std::string& name : std::views::keys(additions_))
+    if (requested.contains("trusted.afr." + name)) session.known_replicas.insert(name);
 }
 
 bool AddedReplicas::is_late(const Session& session) const {

@@ -256,6 +256,8 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
     if (op.name_ == LocalFile::key.text && op.fd &&
         (session.has_grant || server.throttle().is_limited(*op.fd->inode())))
       return fail(Errno::opnotsupp, "server");
+  if constexpr (AnyOf<F, Lookup, Fstat>) server.added_replicas().learn_from(session, op.xdata);
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>) server.added_replicas().learn_from(session, op.dict);
   add_victim(server, op);
   if constexpr (std::same_as<F, Link>) map_old_parent(session, op);
   if constexpr (std::same_as<F, Lk>) {

@@ -180,6 +180,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     answer.set_int(lag::is_stalled, 1);
     return raise(Errno::again, "the brick's disk is stalled");
   }
+  if (is_older_client(*session)) added_replicas_.load_and_store(*brick);
   TRY_VOID(find_or_heal_subdir(*session));
   // A handshake that the client has abandoned must not fence its next one.
   if (!connection.is_open()) return raise(Errno::notconn, "the connection was lost meanwhile");

@@ -97,6 +97,7 @@ Result<Void> Server::init() {
   boot_id_ = boot_id(lane());
   TRY_VOID(open_request_log());
   overdue_generation_ = options_.generation;
+  added_replicas_.follow(options_.replicas, options_.generation);
   inodes().set_lru_max(options_.inode_lru_limit);
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
   throttle_.configure(rules);
@@ -168,7 +169,9 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   tls_ = tls;
   const Options before = std::exchange(options_, std::move(changed));
   raw_options_ = options;
-  added_replicas_.follow(before.replicas, options_.replicas, options_.generation);
+  added_replicas_.follow(options_.replicas, options_.generation);
+  if (options_.replicas != before.replicas)
+    nursery_.spawn([this] { added_replicas_.load_and_store(*children().front()); });
   follow_generation(before.generation);
   disconnect_misplaced_clients();
   enforce_rules();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "volume_test.h"
+#include <array>
 
 namespace ashlar::delegation_test {
 namespace {
@@ -136,6 +137,76 @@ TEST_F(BrickChangeTest, ABrickAdmitsAGraphWithANewReplicaOnlyWhenItKnowsThatRepl
     this_fiber::sleep_for(1s);
     app.mkdir(app.name("after"));
     EXPECT_TRUE(std::filesystem::exists(volume.bricks[0].path + "/after"));
+  });
+}
+
+/// A set grows from two replicas to three. Its clients send no generation, like those of GlusterFS.
+class OlderClientTest : public VolumeTest {
+ public:
+  OlderClientTest() {
+    adapt_brick = [&](GraphSpec& spec) {
+      OptionMap& options = spec.back().options;
+      options["ashlar.generation"] = has_grown ? "2-b" : "1-a";
+      if (!has_grown) options["ashlar.replicas"] = "v-client-0,v-client-1";
+    };
+    adapt_client = [&](GraphSpec& spec) {
+      if (!has_grown) std::erase_if(spec, [](const auto& one) { return one.name == "v-client-2"; });
+      for (XlatorSpec& one : spec) {
+        one.options.erase("ashlar.generation");
+        if (has_grown) continue;
+        std::erase(one.children, "v-client-2");
+        for (const char* key : {"afr-pending-xattr", "spare-bricks"}) one.options.erase(key);
+      }
+    };
+  }
+  void restart_bricks() {
+    for (std::size_t brick = 0; brick < 3; ++brick) {
+      stop_brick(brick);
+      start_brick(brick);
+      this_fiber::sleep_for(20s);
+    }
+  }
+  bool is_write_blamed(App& app, const std::string& name) {
+    app.create(app.name(name), "data");
+    this_fiber::sleep_for(3s);
+    const std::string path = volume.bricks[0].path + "/" + name;
+    std::array<std::uint32_t, 3> counters{};
+    return ::getxattr(path.c_str(), "trusted.afr.v-client-2", &counters, sizeof counters) > 0 &&
+           counters[0] != 0;
+  }
+
+  bool has_grown = false;
+};
+
+TEST_F(OlderClientTest, ANewReplicaIsBlamedAfterTheBricksRestart) {
+  run("replica3", [&] {
+    App outdated = mount("outdated", "off");
+    EXPECT_FALSE(is_write_blamed(outdated, "before"));
+    has_grown = true;
+    set_brick_option("storage.reserve", "0");
+    EXPECT_TRUE(is_write_blamed(outdated, "grown"));
+    restart_bricks();
+    EXPECT_TRUE(is_write_blamed(outdated, "restarted"));
+  });
+}
+
+TEST_F(OlderClientTest, ANewReplicaIsBlamedByABrickThatLearnsOfItAtItsStart) {
+  run("replica3", [&] {
+    App outdated = mount("outdated", "off");
+    has_grown = true;
+    restart_bricks();
+    EXPECT_TRUE(is_write_blamed(outdated, "f"));
+  });
+}
+
+TEST_F(OlderClientTest, ANewReplicaIsNotBlamedForAClientThatKnowsIt) {
+  run("replica3", [&] {
+    has_grown = true;
+    set_brick_option("storage.reserve", "0");
+    App current = mount("current", "off");
+    EXPECT_FALSE(is_write_blamed(current, "grown"));
+    restart_bricks();
+    EXPECT_FALSE(is_write_blamed(current, "restarted"));
   });
 }
 
