@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/libgfapi/instance/paused_listings.h"
+#include "client/libgfapi/request/held_leases.h"
 #include "client/libgfapi/request/setid_files.h"
 #include "client/volfile_follower.h"
 #include "core/graph.h"
@@ -17,7 +18,6 @@
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/lock_records.h"
 #include "xlators/mount/front/sync_errors.h"
-#include "client/libgfapi/request/held_leases.h"
 
 struct glfs_fd;
 

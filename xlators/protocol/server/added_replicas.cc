@@ -1,6 +1,8 @@
 // Finds the replicas that a session lacks, and raises their pending counters.
 #include "xlators/protocol/server/added_replicas.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <ranges>
 #include <set>
@@ -9,9 +11,8 @@
 #include "core/log.h"
 #include "protocol/brick/late_mark.h"
 #include "protocol/caller_flags.h"
-#include "protocol/fops/gone.h"
 #include "protocol/cluster/late_clients.h"
-#include <fcntl.h>
+#include "protocol/fops/gone.h"
 
 namespace ashlar::server {
 namespace {
@@ -50,7 +51,8 @@ void AddedReplicas::follow(std::string_view replicas, std::string_view generatio
 
 Result<Void> AddedReplicas::load(Xlator& storage) {
   Call own = caller_flags::for_housekeeping();
-  Getxattr get{.loc = Loc::of(storage.graph().inodes().root()), .name_ = std::string(replicas_xattr.text)};
+  Getxattr get{.loc = Loc::of(storage.graph().inodes().root()),
+               .name_ = std::string(replicas_xattr.text)};
   const Result<Getxattr::Reply> found = storage.fop(own, get);
   if (!found && found.error() != Errno::nodata) return std::unexpected(found.error());
   stored_ = found ? found->dict.get_bytes(replicas_xattr).value_or("") : "";

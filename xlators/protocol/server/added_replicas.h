@@ -3,16 +3,16 @@
 #pragma once
 
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "core/sync.h"
 #include "core/xlator.h"
 #include "protocol/cluster/generation.h"
 #include "protocol/fops/effects.h"
 #include "xlators/protocol/server/session.h"
-#include <optional>
-#include <set>
-#include "core/sync.h"
 
 namespace ashlar::server {
 

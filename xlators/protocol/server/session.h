@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -9,7 +10,6 @@
 #include "core/slots.h"
 #include "rpc/codec/glfs4.h"
 #include "xlators/protocol/server/write_order.h"
-#include <set>
 
 namespace ashlar {
 class Xlator;
@@ -94,7 +94,7 @@ struct Session final : Slot {
   bool is_contended = false;          ///< Other clients may be waiting for its locks.
   bool has_late_changes = false;      ///< See AddedReplicas.
   bool is_lost = false;
-  std::set<std::string> known_replicas;  ///< See AddedReplicas::learn_from().
+  std::set<std::string> known_replicas;    ///< See AddedReplicas::learn_from().
   std::optional<std::int64_t> lag_number;  ///< See lag::session.
   std::int64_t ping_timeout_s = 0;         ///< See lag::ping_timeout.
   std::uint64_t requests = 0;

@@ -1,12 +1,12 @@
 // Delegations when a brick differs from the others, or changes something that no client asked for.
 #include <sys/xattr.h>
 
+#include <array>
 #include <filesystem>
 #include <string>
 #include <vector>
 
 #include "volume_test.h"
-#include <array>
 
 namespace ashlar::delegation_test {
 namespace {
