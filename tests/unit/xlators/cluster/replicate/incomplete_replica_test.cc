@@ -860,8 +860,8 @@ TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
 
 TEST_F(IncompleteReplicaTest, AnAnonymousInodeDoesNotUndoAnUnlink) {
   for (const bool stamps : {true, false})
-    for (const bool misses_write : {false, true}) {
-      SCOPED_TRACE(fmt::format("ctime {}, missed write {}", stamps, misses_write));
+    for (const std::string_view past : {"", "missed write", "rollback"}) {
+      SCOPED_TRACE(fmt::format("ctime {}, {}", stamps, past));
       has_times = stamps;
       with({}, [&](GroupClient& client) {
         const InodePtr d = make_directory(client, client.root(), "d");
@@ -883,10 +883,18 @@ TEST_F(IncompleteReplicaTest, AnAnonymousInodeDoesNotUndoAnUnlink) {
                                             group->path(brick) + home + file->gfid().text());
         set_xattr(group->path(0) + "/d", "trusted.afr.dirty", one_entry_change);
         without(0, [&] {
-          if (misses_write) {
+          if (past == "missed write") {
             ASSERT_TRUE(client.write(Fd::anonymous(file, O_RDWR), 0, "new"));
           }
           ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(d, "f", file)}));
+          if (past != "rollback" || !stamps) return;
+          // A rename that only the stale brick has accepted leaves a later ctime and a dirty mark.
+          const std::string stale = group->path(0) + "/d/f";
+          std::string times(57, '\0');
+          ASSERT_EQ(::getxattr(stale.c_str(), "trusted.glusterfs.mdata", times.data(), 57), 57);
+          ++times[13];  // a high byte of the ctime's seconds
+          set_xattr(stale, "trusted.glusterfs.mdata", times);
+          set_xattr(stale, "trusted.afr.dirty", {"\0\0\0\0\0\0\0\1\0\0\0\0", 12});
         });
         EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "f")}), Errno::noent);
         run_daemon();
