@@ -188,6 +188,11 @@ static void *write_as_second_owner(void *fs) {
   return (void *)(intptr_t)(written - 1);
 }
 
+static void *rename_as_second_owner(void *fs) {
+  glfs_setfsleaseid(two_id);
+  return (void *)(intptr_t)(glfs_rename(fs, "shared", "away") || glfs_rename(fs, "away", "shared"));
+}
+
 static void write_back_before(glfs_t *fs, void *(*change)(void *), const char *expected) {
   pthread_t changer;
   void *status;
@@ -210,6 +215,7 @@ static void the_holder_writes_back_before_another_owner_in_its_instance(void **s
   write_back_before(*state, truncate_as_second_owner, "n");
   write_back_before(*state, empty_as_second_owner, "");
   write_back_before(*state, write_as_second_owner, "few");
+  write_back_before(*state, rename_as_second_owner, "new");
 }
 
 static void changes_wait_too(void **state) {
@@ -246,6 +252,28 @@ static void objects_have_leases(void **state) {
   glfs_h_close(object);
 }
 
+static void a_read_beside_another_owner_keeps_the_own_lease(void **state) {
+  glfs_lease_t one = {.cmd = GLFS_SET_LEASE, .lease_type = GLFS_RD_LEASE}, two = one;
+  glfs_t *fs = *state;
+  char byte;
+  memcpy(one.lease_id, one_id, sizeof one.lease_id);
+  memcpy(two.lease_id, two_id, sizeof two.lease_id);
+  assert_ok(glfs_mknod(fs, "both", S_IFREG | 0644, 0));
+  glfs_object_t *object = object_of(fs, "both");
+  assert_ok(glfs_h_lease(fs, object, &one));
+  assert_ok(glfs_h_lease(fs, object, &two));
+  assert_ok(glfs_setfsleaseid(two_id));
+  assert_int_equal(glfs_h_anonymous_read(fs, object, &byte, 1, 0), 0);
+  assert_ok(glfs_setfsleaseid(NULL));
+  usleep(300000); /* a release would reach the bricks */
+  one.cmd = GLFS_UNLK_LEASE;
+  assert_ok(glfs_h_lease(fs, object, &one));
+  two.cmd = GLFS_GET_LEASE;
+  assert_ok(glfs_h_lease(fs, object, &two));
+  assert_int_equal(two.lease_type, GLFS_RD_LEASE);
+  glfs_h_close(object);
+}
+
 int lease_tests(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(what_makes_no_sense_is_refused),
@@ -255,6 +283,7 @@ int lease_tests(void) {
       cmocka_unit_test(the_holder_writes_back_before_another_owner_in_its_instance),
       cmocka_unit_test(changes_wait_too),
       cmocka_unit_test(objects_have_leases),
+      cmocka_unit_test(a_read_beside_another_owner_keeps_the_own_lease),
   };
   return cmocka_run_group_tests_name("lease", tests, group_begins, group_ends);
 }

@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "client/libgfapi/instance/open_file.h"
 #include "client/places.h"
 #include "protocol/caller_flags.h"
@@ -148,6 +150,13 @@ Result<Void> Volume::switch_to(Graph& next) {
   paused_listings.close_fds();
   on_switch_(*old->graph);
   return Void{};
+}
+
+void Volume::closed(glfs_fd& file) {
+  files_.erase(&file);
+  if (!file.fd || (file.fd->flags() & O_PATH) || !held_leases.has(file.fd->gfid())) return;
+  const auto is_same = [&](const glfs_fd* other) { return other->fd->gfid() == file.fd->gfid(); };
+  if (std::ranges::none_of(files_, is_same)) held_leases.forget(file.fd->gfid());
 }
 
 void Volume::move_files(Graph& from, Graph& next) {

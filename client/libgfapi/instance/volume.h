@@ -69,7 +69,7 @@ class Volume {
   void adopt(const std::vector<glfs_fd*>& files);
   /// Registers a file that was opened on `graph`. Suspends if that is no longer the current graph.
   void opened(glfs_fd& file, Graph& graph);
-  void closed(glfs_fd& file) { files_.erase(&file); }
+  void closed(glfs_fd& file);
   const Files& files() const { return files_; }
   /// Tries to open a file that awaits its brick, for a request on `graph`. The file shows the
   /// outcome. Suspends.

@@ -50,10 +50,9 @@ class Request {
         return fail(std::same_as<F, Ftruncate> && !(flags & O_PATH) ? Errno::inval : Errno::badf);
     if constexpr (std::same_as<F, CopyFileRange>)
       if ((op.from->flags() | op.to->flags()) & O_PATH) return fail(Errno::badf);
-    FdPtr excludes_leases;
     if (lease_id_) {
       op.xdata.set_bytes(lease_id_key, std::string(lease_id_->begin(), lease_id_->end()));
-      TRY(excludes_leases, volume_.held_leases.await_others(graph().top(), call, *lease_id_, op));
+      TRY_VOID(volume_.held_leases.await_other(graph().top(), call, *lease_id_, op));
     }
     TRY_VOID(volume_.setid_files.before(graph().top(), call, op));
     Result<typename F::Reply> reply = graph().top().fop(call, op);
