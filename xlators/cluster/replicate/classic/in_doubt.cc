@@ -121,17 +121,21 @@ ChildSet Healer::removed_deciding_replica(Call& call, const Inspection& found,
 /// Whether a client has removed a name of a file on a majority, which `having` have missed. That
 /// majority can still have the file as an anonymous inode. Heal does not take a majority's last
 /// name for a minority's rename, but other implementations do. Such a rename shows in the mdata
-/// xattr, as a ctime that only `having` have. The ctime proves nothing if the file's metadata is dirty there, as after a rollback. `copies` are the children's answers about the file.
+/// xattr, as a ctime that only `having` have. A rollback leaves such a ctime too, but also a dirty
+/// mark that the others lack. `copies` are the children's answers about the file.
 bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& directory,
                                 ChildSet having) const {
   if (!copies.is_complete() || copies.seen[having.front()]->stat.is_dir()) return false;
+  const auto marks_on = [&](std::size_t child) {
+    return copies.witnesses[child]->dirty[ChangeType::metadata];
+  };
   ChildSet removers;
   bool is_renamed = (*copies.answers[having.front()])->xdata.contains(keys::mdata);
   for (const std::size_t child : copies.present - having) {
     bool blames_all = true;
     for (const std::size_t other : having) {
       is_renamed = is_renamed && copies.seen[other]->stat.ctime > copies.seen[child]->stat.ctime &&
-                   copies.witnesses[other]->dirty[ChangeType::metadata] == 0;
+                   marks_on(other) <= marks_on(child);
       blames_all = blames_all && directory.witnesses[child]->pending[other][ChangeType::entry] != 0;
     }
     if (blames_all) removers.add(child);
