@@ -78,6 +78,7 @@ Result<Void> AddedReplicas::store(Xlator& storage) {
   const InodePtr root = storage.graph().inodes().root();
   Setxattr set{.loc = Loc::of(root)};
   set.dict.set_bytes(replicas_xattr, text);
+  set.xdata.set_text(keys::internal_fop, "yes");  // may use the reserve
   TRY_VOID(storage.fop(own, set));
   Fsyncdir sync{.fd = Fd::anonymous(root, O_DIRECTORY)};
   TRY_VOID(storage.fop(own, sync));

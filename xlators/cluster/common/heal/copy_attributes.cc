@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "protocol/brick/own_state.h"
 #include "protocol/fops/slow_clock.h"
 #include "xlators/cluster/common/group_keys.h"
 
@@ -20,7 +21,7 @@ bool is_copied(std::string_view name) {
   return is_xattr && !name.starts_with("trusted.afr") && !name.starts_with("trusted.ec.") &&
          name != "security.selinux" && name != "trusted.glusterfs.quota.size" &&
          name != keys::mdata.text && name != keys::trusted_gfid.text &&
-         name != keys::volume_id.text;
+         name != keys::volume_id.text && !is_state_of_brick(name);
 }
 
 std::map<std::string, std::string> xattrs_of(const Dict& dict) {

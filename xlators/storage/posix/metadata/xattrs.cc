@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "protocol/brick/own_state.h"
 #include "protocol/cluster/unreadable_content.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/lookup_keys.h"
@@ -49,7 +50,7 @@ bool is_of_bitrot(std::string_view name) { return name.starts_with("trusted.bit-
 bool is_listed_by_list_xattr(std::string_view name) {
   return !is_identity(name) && name != "security.selinux" && !is_gfid2path(name) &&
          !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.") &&
-         name != disperse_keys::sync_mark.text && !is_of_bitrot(name);
+         name != disperse_keys::sync_mark.text && !is_of_bitrot(name) && !is_state_of_brick(name);
 }
 
 /// True for keys whose answers are xattrs on the disk.
@@ -190,7 +191,7 @@ bool is_georep(std::string_view name) {
 
 bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
   return is_identity(name) || is_gfid2path(name) || is_georep(name) || is_of_bitrot(name) ||
-         name == disperse_keys::sync_mark.text ||
+         name == disperse_keys::sync_mark.text || is_state_of_brick(name) ||
          (name == names::mdata && !Call{.pid = pid}.is_internal());
 }
 

@@ -858,6 +858,22 @@ TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
   });
 }
 
+TEST_F(IncompleteReplicaTest, HealOfTheRootKeepsTheOwnStateOfEachBrick) {
+  for (const char* key : {"trusted.ashlar.posix-locks", "trusted.ashlar.replicas"})
+    with({}, [&](GroupClient& client) {
+      without(0, [&] {
+        Setxattr set{.loc = Loc::of(client.root())};
+        set.dict.set_bytes(DictKey("user.missed"), "value");
+        ASSERT_TRUE(client.send(set));
+      });
+      set_xattr(group->path(0), key, "own");
+      for (const std::size_t brick : {1, 2}) set_xattr(group->path(brick), key, "another");
+      run_daemon();
+      EXPECT_EQ(::getxattr(group->path(0).c_str(), "user.missed", nullptr, 0), 5);
+      EXPECT_EQ(::getxattr(group->path(0).c_str(), key, nullptr, 0), 3) << key;
+    });
+}
+
 TEST_F(IncompleteReplicaTest, AnAnonymousInodeDoesNotUndoAnUnlink) {
   for (const bool stamps : {true, false})
     for (const std::string_view past : {"", "missed write", "rollback"}) {
