@@ -30,7 +30,7 @@ class AddedReplicas {
  public:
   /// Takes the options ashlar.replicas and ashlar.generation, at the start and when they change.
   void follow(std::string_view replicas, std::string_view generation);
-  /// Adds what earlier processes have stored on the brick, and stores the result. Only older clients
+  /// Adds what earlier processes have left on the brick, and stores the result. Only older clients
   /// need that, because the others leave a brick that starts with a newer generation. Suspends.
   /// cost  1 getxattr in the life of the process; 1 setxattr and 1 sync if the set has changed
   void load_and_store(Xlator& brick);

@@ -72,6 +72,12 @@ void announce_extensions(Dict& answer) {
   answer.set_int(atomic_put::key, 1);
 }
 
+void read_generation_keys(const Dict& dict, Session& session) {
+  session.accepts_generation = dict.get_int(generation::accepts_notices) == 1;
+  session.generation = dict.get_text(generation::key).value_or("");
+  session.graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
+}
+
 }  // namespace
 
 void HandshakeProgram::serve(IncomingCall& call) {
@@ -159,9 +165,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   throttle_.peer_of(*session->client).host = connection.peer().host;
   read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
-  session->accepts_generation = dict.get_int(generation::accepts_notices) == 1;
-  session->generation = dict.get_text(generation::key).value_or("");
-  session->graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
+  read_generation_keys(dict, *session);
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
   const OptionMap judged_by = raw_options_;
