@@ -15,10 +15,15 @@ ChildSet unverified_among(const ReplicaStates& seen) {
 }
 
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
+  // A sync covers the attributes too, but a replica that misses it is blamed only for the content.
+  const Witnesses witnesses = witnesses_of(seen);
+  const ChildSet unsynced = type == ChangeType::metadata ? accused(witnesses, ChangeType::data) |
+                                                               accused(witnesses, ChangeType::entry)
+                                                         : ChildSet();
   const auto rank = [&](std::size_t child) {
     const Iatt& stat = seen[child]->stat;
-    return std::tuple(type == ChangeType::data ? stat.size : 0, stat.ctime,
-                      *seen[child]->unverified_since);
+    return std::tuple(!unsynced.contains(child), type == ChangeType::data ? stat.size : 0,
+                      stat.ctime, *seen[child]->unverified_since);
   };
   std::size_t best = rivals.front();
   for (const std::size_t child : rivals)

@@ -174,6 +174,25 @@ TEST_F(PowerLossTest, AWriteBlamesTheUnverifiedReplicaSoThatASecondPowerLossCann
   });
 }
 
+TEST_F(PowerLossTest, AReplicaThatHasMissedASyncIsNoSourceOfAttributes) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    const FdPtr fd = open_file(client, "f");
+    Setxattr set{.loc = Loc::of(fd->inode())};
+    set.dict.set_bytes(DictKey("user.synced"), "value");
+    ASSERT_TRUE(client.send(set));
+    settle();
+    group.cut_power(0);
+    ASSERT_EQ(::removexattr((group.path(0) + "/f").c_str(), "user.synced"), 0);
+    settle();
+    ASSERT_TRUE(client.send(Fsync{.fd = fd}));
+    settle();
+    for (const std::size_t brick : {1U, 2U}) group.cut_power(brick);
+    for (const std::size_t brick : {0U, 1U, 2U}) group.start(brick);
+    expect_healed_to(group, "new content");
+    EXPECT_EQ(::getxattr((group.path(1) + "/f").c_str(), "user.synced", nullptr, 0), 5);
+  });
+}
+
 TEST_F(PowerLossTest, AfterAllBricksLostPowerTheMostCompleteReplicaWins) {
   with_file({}, [](SimGroup& group, GroupClient& client) {
     lose_content(group, 0, "");
