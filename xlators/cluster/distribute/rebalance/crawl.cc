@@ -112,6 +112,7 @@ void Rebalance::visit_together(std::deque<Directory>& batch) {
     return Void{};
   };
   const std::uint64_t connections = context_.connection_changes;
+  for (Directory& one : batch) one.connection_changes = connections;
   const bool is_shared = batch.size() > 1 && !is_node_job();
   const auto sync_together = [&](bool Directory::* needs_sync, bool Directory::* is_done) {
     if (!is_shared || std::ranges::none_of(batch, needs_sync) || !commit_bricks(connections))
@@ -267,7 +268,9 @@ Result<Void> Rebalance::complete_directory(Directory& directory) {
   if (is_node_job()) return Void{};
   if (directory.is_complete) {
     if (!directory.is_committed) TRY_VOID(sync_all(directory.inode));
-    write_commit_hash(directory.inode, *directory.layout);
+    // A brick that has restarted may have lost a linkto file before the sync.
+    if (directory.connection_changes == context_.connection_changes)
+      write_commit_hash(directory.inode, *directory.layout);
     return Void{};
   }
   return is_class_task() && !directory.is_new ? Void{} : sync_once(directory);

@@ -28,7 +28,8 @@ struct Rebalance::Directory {
   bool has_commit_hash = false;  ///< `layout` has the one that this task writes.
   bool is_complete = false;      ///< It may get the commit hash once it is synced.
   bool is_synced = false;
-  bool is_committed = false;  ///< A sync of the whole batch has followed its listing.
+  bool is_committed = false;             ///< A sync of the whole batch has followed its listing.
+  std::uint64_t connection_changes = 0;  ///< Context::connection_changes when the visit began.
   Mutex syncing;
   /// While this is set, the files with hard links that are to migrate go to `deferred`. A second
   /// listing then considers only those.

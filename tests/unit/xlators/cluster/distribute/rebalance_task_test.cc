@@ -256,6 +256,7 @@ class CountsRequests final : public EveryFopXlator<CountsRequests> {
     Result<typename F::Reply> reply = next(call, op);
     if constexpr (std::same_as<F, Fsyncdir>) {
       synced.insert(op.fd->inode()->gfid());
+      if (after_sync && !op.fd->inode()->is_root()) std::exchange(after_sync, {})();
       if (reply && commits_whole) reply->xdata.set_int(whole_commit::key, 1);
     }
     return reply;
@@ -263,6 +264,7 @@ class CountsRequests final : public EveryFopXlator<CountsRequests> {
   static inline bool commits_whole = false;  ///< As features/index, which these bricks lack.
   static inline std::size_t requests = 0;
   static inline std::multiset<Gfid> synced;
+  static inline std::function<void()> after_sync;  ///< Called once, for a subdirectory.
 };
 
 class LongTask : public WholeTask {
@@ -356,6 +358,22 @@ TEST_F(LongTask, ABatchSharesItsSyncsIfTheBricksConfirmThem) {
       else
         EXPECT_GE(CountsRequests::synced.size(), 3U * directories);
     });
+}
+
+TEST_F(LongTask, ADirectoryGetsNoCommitHashIfABrickHasReconnectedDuringItsVisit) {
+  with(3, [&] {
+    ASSERT_TRUE(client({0, 1}).mkdir("d"));
+    count_requests();
+    CountsRequests::after_sync = [&] {
+      this_fiber::sleep_for(std::chrono::seconds(1));
+      network->cut("host2");
+      this_fiber::sleep_for(std::chrono::seconds(30));
+    };
+    process({{"commit-hash", "77"}})->run();
+    EXPECT_FALSE(std::exchange(CountsRequests::after_sync, {}));
+    EXPECT_EQ(range_on(2, "")->commit, 77U);
+    EXPECT_NE(range_on(2, "d")->commit, 77U);
+  });
 }
 
 TEST_F(LongTask, ABrickGetsNoMoreRequestsOnMoreNodes) {
