@@ -4,6 +4,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <mutex>
 #include <ranges>
 #include <set>
 #include <utility>
