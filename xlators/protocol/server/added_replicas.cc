@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "core/graph.h"
 #include "core/log.h"
 #include "protocol/brick/late_mark.h"
 #include "protocol/caller_flags.h"
