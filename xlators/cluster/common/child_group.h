@@ -311,6 +311,10 @@ class ChildGroup {
   Nanos lock_first_after{0};
 
  protected:
+  /// A sync has reached enough children, and those in `absent` were down throughout.
+  virtual void on_sync_without(ChildSet absent, const Fd& fd) { record_sync_elsewhere(absent, fd); }
+  /// Keeps children that were down throughout a sync from reporting the loss of what it has synced.
+  void record_sync_elsewhere(ChildSet children, const Fd& fd);
   /// If `examines_answers_` is set, examine() calls this. `working` have
   /// answered, `lacking` do not have the object, and `unusable` are down or failing. May suspend.
   virtual void examine_answers(ChildSet /*working*/, ChildSet /*unusable*/, ChildSet /*lacking*/) {}
@@ -374,7 +378,7 @@ class ChildGroup {
     const ChildSet done = succeeded(answers);
     if (!record || !can_restore_from(done - before.sinks())) return answers;
     if (can_restore_from(done - missed)) {
-      if (generation() == began_in) record_sync_elsewhere(all() - up(), *keep);
+      if (generation() == began_in) on_sync_without(all() - up(), *keep);
     } else if (const auto crash = known_crash(all() - done, *keep)) {
       if (directory_sync::is_internal(*keep)) return answers;
       for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
@@ -385,8 +389,6 @@ class ChildGroup {
   /// The error of a child that has lost unsynced changes to the object in a crash, and has not
   /// reported that yet. The children may be down.
   std::optional<Error> known_crash(ChildSet children, const Fd& fd);
-  /// Keeps children that were down throughout a sync from reporting the loss of what it has synced.
-  void record_sync_elsewhere(ChildSet children, const Fd& fd);
 
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;

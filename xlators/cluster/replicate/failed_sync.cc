@@ -13,23 +13,34 @@ SyncState* find_syncs(GoodReplicas& replicas, const Fd& fd) {
   return state ? state->find_syncs() : nullptr;
 }
 
+/// A brick finds a deleted open file only through an fd.
+Answers<Xattrop> update_changelogs(Group& group, ChildSet children, Call& call, const Xattrop& op) {
+  return group.ask_all<Xattrop>(children, [&](std::size_t child) {
+    Result<DictReply> reply = group.wind(child, call, op);
+    if (reply || reply.error() != Errno::stale || op.loc.inode->is_dir()) return reply;
+    return group.wind(child, call, xattrop_of_unlinked(op.loc.inode, op.dict));
+  });
+}
+
 }  // namespace
 
 ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
-                           ChildSet guilty) {
+                           ChildSet guilty, Shorter shorter) {
   Shield shield;
   const std::lock_guard one_at_a_time(replicas.state(*inode).syncs().blaming);
   Call call{.pid = pids::self_heal};
-  const Result<ReplicaStates> seen = replicas.look(call, inode);
+  Result<ReplicaStates> seen = replicas.look(call, inode);
   // A minority cannot tell whether its own replicas are blamed.
   if (!seen || !group.is_quorum(answered(*seen), *inode)) return {};
+  if (shorter == Shorter::may_be_good)
+    for (const std::size_t child : guilty& answered(*seen)) (*seen)[child]->stat.size = 0;
   if ((assess(*seen, group.arbiters()).data - guilty).empty()) return {};
   Counter counter = counter_for_new(group, inode->is_dir() ? S_IFDIR : S_IFREG);
   counter[ChangeType::metadata] = 0;
   Xattrop op{
       .loc = Loc::of(inode), .dict = group.names().zeros(), .xdata = keeping_name_index(*inode)};
   for (const std::size_t child : guilty) group.names().set_pending(op.dict, child, counter);
-  const ChildSet recorded = succeeded(group.wind_all(answered(*seen) - guilty, call, op));
+  const ChildSet recorded = succeeded(update_changelogs(group, answered(*seen) - guilty, call, op));
   replicas.forget(*inode);
   return recorded;
 }
@@ -51,7 +62,7 @@ void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& in
   group.names().set_dirty(mark.dict,
                           Counter::of(inode->is_dir() ? ChangeType::entry : ChangeType::data, 1));
   // The sync fails in any case, and the group logs the bricks' disk errors.
-  (void)group.wind_all(group.up(), call, mark);
+  (void)update_changelogs(group, group.up(), call, mark);
   replicas.forget(*inode);
 }
 

@@ -12,11 +12,14 @@
 // does an fd that is opened before any other has reported it.
 namespace ashlar::replicate {
 
+/// Whether a replica can be good although the guilty ones are longer, as after a truncation.
+enum class Shorter : std::uint8_t { is_stale, may_be_good };
+
 /// Blames `guilty` for the data of a file, or for all names of a directory, if a quorum shows that
 /// another replica is good. Returns the children that recorded the blame.
 /// cost  2 round trips. Suspends.
 ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr& inode,
-                           ChildSet guilty);
+                           ChildSet guilty, Shorter shorter = Shorter::is_stale);
 
 /// Records that a sync failed on `losers` with `error`, and left no quorum with the data. Heal will
 /// prefer a replica on which it did not fail. cost  2 round trips. Suspends.

@@ -95,6 +95,19 @@ MissedChanges* Group::missed_changes(Inode& inode) const {
   return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
 }
 
+void Group::on_sync_without(ChildSet absent, const Fd& fd) {
+  if (absent.empty()) return;
+  SyncState& syncs = fd.inode()->slots().get_or_make<InodeState>(index()).syncs();
+  syncs.absent = absent;
+  syncs.absent_in = generation();
+}
+
+void Group::complete_sync(const Fd& fd) {
+  SyncState* const syncs = fd.inode()->slots().get_or_make<InodeState>(index()).find_syncs();
+  if (syncs && syncs->absent_in == generation())
+    record_sync_elsewhere(std::exchange(syncs->absent, {}), fd);
+}
+
 Result<Read::Reply> Group::read(std::size_t child, Call& call, const Read& op) {
   return with_medium_error(
       read_whole(op, domain(), [&](const Read& part) { return wind(child, call, part); }));

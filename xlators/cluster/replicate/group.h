@@ -52,6 +52,9 @@ class Group : public ChildGroup {
     return !(children - arbiters_).empty();
   }
   MissedChanges* missed_changes(Inode& inode) const override;
+  /// Call this when the children that have missed a sync are blamed. Until then heal can still
+  /// choose one of them as its source, so each must go on reporting the changes that it has lost.
+  void complete_sync(const Fd& fd);
   /// Reads from one child; fewer bytes than asked for mean the end of the file.
   /// cost  1 round trip, seldom more. Suspends. errors  the child's; io for a medium error
   Result<Read::Reply> read(std::size_t child, Call& call, const Read& op);
@@ -70,6 +73,7 @@ class Group : public ChildGroup {
 
  private:
   void examine_answers(ChildSet working, ChildSet unusable, ChildSet lacking) override;
+  void on_sync_without(ChildSet absent, const Fd& fd) override;
 
   ChildSet arbiters_, local_;
   Options options_;

@@ -34,13 +34,17 @@ struct Readable {
   friend bool operator==(const Readable&, const Readable&) = default;
 };
 
-/// The syncs of one inode that failed without a quorum, see failed_sync.h.
+/// The syncs of one inode. failed_sync.h describes those that fail without a quorum.
 struct SyncState {
   Mutex turn;     ///< Held by an fsync from its start until its failures are recorded.
   Mutex blaming;  ///< Held by blame_unless_last(), so that each call sees the blame of the others.
   std::uint32_t error_count = 0;
   Error last_error;
   bool is_reported = true;  ///< Some fd has reported `last_error`.
+  /// The children that were down during the last sync, and the group's generation at that time. See
+  /// Group::complete_sync().
+  ChildSet absent;
+  std::uint32_t absent_in = 0;
 };
 
 /// Replicate's slot in an inode.

@@ -46,9 +46,13 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   TRY_VOID(replicas_.distrust_unverified(ChangeType::data, call, inode));
   record_sinks(group_, replicas_, call, inode);
   Transaction<Fsync> transaction(engine_, call, op);
-  if (!may_sync_unlocked(call, inode)) return transaction.run();
+  const auto complete = [&](Result<Fsync::Reply> reply) {
+    if (reply) group_.complete_sync(*keep);
+    return reply;
+  };
+  if (!may_sync_unlocked(call, inode)) return complete(transaction.run());
   Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
-  if (!failed(answers).empty()) return transaction.run_after(std::move(answers));
+  if (!failed(answers).empty()) return complete(transaction.run_after(std::move(answers)));
   TRY_VOID(take_sync_error(group_, replicas_, *keep));
   return std::move(**answers[replicas_.choose(group_.all(), inode->gfid(), false)]);
 }
@@ -108,6 +112,7 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
     if (!(absent & group_.up()).empty()) replicas_.forget(*directory);
     // If an rmdir has overtaken the sync, no directory is left that could hold the blame.
     if (!is_enough() && !replicas_.is_gone(call, directory)) return raise(Errno::notconn);
+    group_.complete_sync(*keep);
     done = synced;
   }
   if (!whole_commit::is_confirmed_by_all(answers))

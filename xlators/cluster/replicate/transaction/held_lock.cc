@@ -161,9 +161,7 @@ Answers<Xattrop> HeldLock::xattrop(ChildSet targets, const Dict& counters, const
     Result<DictReply> reply = cluster::update_counters(
         group_, child, lock_, counters, keeping_name_index(*inode(), xdata), is_last);
     if (reply || reply.error() != Errno::stale || lock_.fd || !may_be_unlinked_) return reply;
-    Fxattrop through_fd{.fd = Fd::anonymous(inode(), O_RDWR), .dict = counters};
-    through_fd.xdata.set_int(keys::unlinked_lookup, 1);
-    return group_.wind(child, lock_.call, std::move(through_fd));
+    return group_.wind(child, lock_.call, xattrop_of_unlinked(inode(), counters));
   });
   record_refusals(answers);
   lacking_ |= without_object(answers);
@@ -393,12 +391,15 @@ void HeldLock::sync() {
   const auto answers = group_.wind_all<Fsync>(targets, lock_.call,
                                               Fsync{.fd = fd, .datasync = true, .xdata = xdata});
   const ChildSet unsynced = (locked_ - failed_) - succeeded(answers);
-  if (unsynced.empty()) return;
+  if (unsynced.empty()) {
+    if (!has_unblamed()) group_.complete_sync(*fd);
+    return;
+  }
   group_.log().warning("<gfid:{}>: {} of {} bricks did not sync it: {}", lock_.inode->gfid().text(),
                        unsynced.size(), group_.size(), describe(most_relevant_error(answers)));
   const bool is_blamed = fail(unsynced).has_value();
   replicas_.forget(*inode());
-  if (is_blamed) return;
+  if (is_blamed) return group_.complete_sync(*fd);
   is_in_doubt_ = true;
   if (const ChildSet losers = with_disk_error(answers); !losers.empty())
     record_failed_sync(group_, replicas_, inode(), losers, answers[losers.front()]->error());

@@ -4,6 +4,7 @@
 #include "core/reached.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery_keys.h"
+#include "xlators/cluster/replicate/keys.h"
 
 namespace ashlar::replicate {
 
@@ -21,6 +22,12 @@ Counter counter_for_new(const Group& group, std::uint32_t type) {
 Dict keeping_name_index(const Inode& object, Dict xdata) {
   if (object.is_dir() && xdata.empty()) xdata.set_int(index_keys::purge, 0);
   return xdata;
+}
+
+Fxattrop xattrop_of_unlinked(const InodePtr& file, const Dict& counters) {
+  Fxattrop op{.fd = Fd::anonymous(file, O_RDWR), .dict = counters};
+  op.xdata.set_int(keys::unlinked_lookup, 1);
+  return op;
 }
 
 ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, ChildSet having,

@@ -13,6 +13,9 @@ Counter counter_for_new(const Group& group, std::uint32_t type);
 /// come.
 Dict keeping_name_index(const Inode& object, Dict xdata = {});
 
+/// Returns a request that adds `counters` to the changelog of a deleted open file.
+Fxattrop xattrop_of_unlinked(const InodePtr& file, const Dict& counters);
+
 /// Blames `lacking` on `having` for everything that a new object needs. Returns the children that
 /// recorded the blame.
 /// cost  1 round trip. Suspends.

@@ -515,16 +515,17 @@ class Transaction {
   // --- Evaluating the answers --------------------------------------------------------------------
 
   Result<Reply> evaluate(Answers<F>& answers) {
-    const ChildSet ok = full_successes<F>(answers);
+    const ChildSet ok = valid_successes(answers);
     ChildSet behind = (succeeded(answers) - ok) | failed(answers);
     record_effects(answers, ok);
     if constexpr (EntryWriteOrPut<F>)
       if (attempt_->observe(answers)) return decide(answers, ok, behind);
     if (!failed(answers).empty()) {
       const auto [outcome, refusers, error] = judge_failure(group_, answers, [&](ChildSet alike) {
-        // Only a majority can overrule a success.
-        return !DataChange<F> && is_quorum(alike) &&
-               (alike.size() * 2 > voters() || (ok.empty() && has_good_replica(alike)));
+        if (DataChange<F> || !is_quorum(alike)) return false;
+        // Only a majority can overrule the success of a replica that may be good.
+        if (alike.size() * 2 > voters()) return true;
+        return ok.empty() ? has_good_replica(alike) : have_missed_names(ok, alike);
       });
       const bool is_certain = outcome == FailedChange::Outcome::unchanged;
       // A copy can fail in the middle of its range, and at another place on each child.
@@ -553,10 +554,7 @@ class Transaction {
     }
     if (Result<Void> safe = record_failures(answers, ok, behind); !safe) {
       roll_back(answers);
-      // Readers and heal must prefer a replica that has all of the data to one that has a part.
-      if constexpr (std::same_as<F, Write>)
-        if (const ChildSet torn = succeeded(answers) - ok; !torn.empty())
-          blame_unless_last(group_, replicas_, op_.fd->inode(), torn);
+      blame_torn(answers, ok);
       leave_in_doubt();
       return uncertain(group_, op_, answers, safe.error());
     }
@@ -687,26 +685,6 @@ class Transaction {
     }
   }
 
-  /// Removes a new object that too few children created. Another object could get its name, which
-  /// would be a split brain. If a child that may have it is unreachable, the object is left in
-  /// doubt instead: other clients may be using it, and must not lose it.
-  void roll_back(const Answers<F>& answers) {
-    if constexpr (std::same_as<F, Rename>)
-      keep_old_link(group_, op_, answers, succeeded(answers) & members());
-    if constexpr (NewEntryOrPut<F>) {
-      const ChildSet out_of_reach =
-          failed_with(answers, Errno::notconn) | (succeeded(answers) - members());
-      if (!out_of_reach.empty()) return;
-      ChildSet made;
-      for (const std::size_t child : succeeded(answers) & members())
-        if (is_new_object(op_, (*answers[child])->stat)) made.add(child);
-      if constexpr (std::same_as<F, Mkdir>)
-        (void)group_.wind_all(made, call_, Rmdir{.loc = op_.loc});
-      else
-        (void)group_.wind_all(made, call_, Unlink{.loc = op_.loc});
-    }
-  }
-
   /// Before the reply, blames every child that missed the change on those that have it.
   Result<Void> record_failures(const Answers<F>& answers, ChildSet ok, ChildSet behind) {
     if (ok != group_.all()) pending_heal_ |= ok;
@@ -767,6 +745,12 @@ class Transaction {
     }
     return Void{};
   }
+
+  // partial_change.h
+  ChildSet valid_successes(const Answers<F>& answers);
+  void roll_back(const Answers<F>& answers);
+  void blame_torn(const Answers<F>& answers, ChildSet ok);
+  bool have_missed_names(ChildSet ok, ChildSet refusers);
 
   // reply.h
   ReplySources reply_sources(const Answers<F>& answers, ChildSet good);

@@ -1,6 +1,7 @@
 // copy_file_range on replicated and dispersed sets whose bricks fail.
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -172,6 +173,26 @@ TEST_P(CopyRangeTest, OppositeCopiesOfTwoClientsEnd) {
 
 INSTANTIATE_TEST_SUITE_P(Sets, CopyRangeTest,
                          testing::Values(SetKind::replica, SetKind::arbiter, SetKind::disperse));
+
+using ReplicaCopyTest = CopyRangeTest;
+INSTANTIATE_TEST_SUITE_P(Sets, ReplicaCopyTest, testing::Values(SetKind::replica));
+
+TEST_P(ReplicaCopyTest, HealPrefersAWholeCopyToTornOnes) {
+  with_files([&](SimGroup& group, GroupClient& client) {
+    ASSERT_TRUE(client.write(open_file(client, "clone"), 0, std::string(content.size(), 'o')));
+    settle();
+    for (const std::size_t brick : {1U, 2U})
+      SimGroup::gate(client.graph(), brick).before = [&, brick](std::string_view fop) {
+        if (fop != "copy_file_range") return Errno::ok;
+        std::fstream(group.path(brick) + "/clone") << content.substr(0, 100);
+        return Errno::nospc;
+      };
+    EXPECT_EQ(error_of(copy(client)), Errno::nospc);
+    settle();
+    heal_all(group);
+    EXPECT_TRUE(client.content("clone") == content);
+  });
+}
 
 }  // namespace
 }  // namespace ashlar

@@ -336,6 +336,31 @@ TEST_F(DiskErrorTest, AFailedWriteIsNotReadFromTheReplicaThatHasOnlyAPartOfIt) {
   });
 }
 
+TEST_F(DiskErrorTest, ATornReplicaOfADeletedOpenFileIsNotRead) {
+  const OptionMap options = {{"read-subvolume-index", "0"}, {"quorum-type", "auto"}};
+  with_disks({.bricks = 2, .options = options}, [](FailingDisks& disks) {
+    disks.make(4 * sector);
+    ASSERT_TRUE(disks.client.send(Unlink{.loc = Loc::of(disks.client.root(), "f")}));
+    disks.gate(0).write_bytes_max = sector;
+    const std::string written(4 * sector, 'x');
+    EXPECT_EQ(disks.code_of(disks.client.write(disks.fd, 0, written)), Errno::nospc);
+    settle();
+    EXPECT_TRUE(disks.client.read(disks.fd, 0, 4 * sector) == written);
+  });
+}
+
+TEST_F(DiskErrorTest, AFailedTruncationDoesNotHideTheOnlyReadableReplica) {
+  with_disks({.bricks = 2, .options = {{"quorum-type", "auto"}}}, [](FailingDisks& disks) {
+    disks.make(4 * sector);
+    disks.bad_sectors[0] = {2};
+    disks.fail_once(0, "ftruncate", Errno::io);
+    EXPECT_FALSE(disks.client.send(Ftruncate{.fd = disks.fd, .offset = 3 * sector}));
+    settle();
+    disks.content.resize(3 * sector);
+    EXPECT_TRUE(disks.reads_right());
+  });
+}
+
 TEST_F(DiskErrorTest, BlameThatDoesNotFitFailsTheChangeWithTheBricksErrno) {
   with_disks({}, [](FailingDisks& disks) {
     disks.make(100);

@@ -8,6 +8,7 @@
 #include "protocol/inode_keys.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
+#include "tests/unit/xlators/cluster/common/lost_cache.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 
 namespace ashlar {
@@ -67,14 +68,7 @@ class IncompleteReplicaTest : public GroupTest {
   }
   /// Restarts the brick with a new cache epoch, so that clients learn of the power loss.
   void lose_power(std::size_t brick) const {
-    group->cut_power(brick);
-    const std::string path = group->path(brick) + "/.glusterfs";
-    std::string record(256, '\0');
-    const ssize_t size =
-        ::getxattr(path.c_str(), cache_epoch_keys::epoch_xattr, record.data(), record.size());
-    ASSERT_GT(size, 0);
-    record.resize(static_cast<std::size_t>(size));
-    set_xattr(path, cache_epoch_keys::epoch_xattr, "new-" + record);
+    lose_cache(*group, brick);
     group->start(brick);
     settle();
   }
@@ -1580,6 +1574,47 @@ TEST_F(IncompleteReplicaTest, ABrickThatReturnsDuringALockRequestGetsTheChange) 
       EXPECT_EQ(std::ranges::count(SimGroup::gate(*graph, 2).seen, Write::name), 1) << redundancy;
       SimGroup::gate(*graph, 1).before = {};
     });
+}
+
+TEST_F(IncompleteReplicaTest, ANameThatOneOfTwoReplicasHasMissedExists) {
+  with({.bricks = 2}, [&](GroupClient& client) {
+    without(1, [&] { make_directory(client, client.root(), "d"); });
+    const auto again = client.mkdir(client.root(), "d");
+    ASSERT_FALSE(again);
+    EXPECT_EQ(again.error().code, Errno::exist);
+    EXPECT_TRUE(std::filesystem::exists(group->path(0) + "/d"));
+  });
+}
+
+TEST_F(IncompleteReplicaTest, TheGoodOfTwoReplicasDecidesWhichFileWasRenamed) {
+  for (const std::size_t stale : {0U, 1U})
+    with({.bricks = 2}, [&](GroupClient& client) {
+      const auto rename = [&](const char* from, const char* to) {
+        return client.send(
+            Rename{.from = Loc::of(client.root(), from), .to = Loc::of(client.root(), to)});
+      };
+      make_file(client, "a", "old");
+      make_file(client, "b", "new");
+      without(stale, [&] { EXPECT_TRUE(rename("b", "a")); });
+      EXPECT_TRUE(rename("a", "c"));
+      settle();
+      heal_all(*group);
+      EXPECT_EQ(client.content("c").value_or("error"), "new");
+    });
+}
+
+TEST_F(IncompleteReplicaTest, ANameWhoseRemovalOneOfTwoReplicasHasMissedCannotBeRenamed) {
+  with({.bricks = 2}, [&](GroupClient& client) {
+    make_file(client, "deleted", "old");
+    make_file(client, "kept", "new");
+    const Loc deleted = Loc::of(client.root(), "deleted");
+    without(1, [&] { EXPECT_TRUE(client.send(Unlink{.loc = deleted})); });
+    const auto moved = client.send(Rename{.from = deleted, .to = Loc::of(client.root(), "kept")});
+    EXPECT_TRUE(!moved && moved.error() == Errno::noent);
+    settle();
+    heal_all(*group);
+    EXPECT_EQ(client.content("kept").value_or("error"), "new");
+  });
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Replicas on bricks that lost unsynced changes, with no blame to show it.
+#include "tests/unit/xlators/cluster/common/lost_cache.h"
 #include "tests/unit/xlators/cluster/replicate/heal_test.h"
 
 namespace ashlar {
@@ -232,20 +233,38 @@ TEST_F(PowerLossTest, AHealedBrickDoesNotReportTheLossOfWhatTheOthersHaveSynced)
   for (const bool returns_before_sync : {false, true})
     with_file({.has_arbiter = true}, [&](SimGroup& group, GroupClient& client) {
       const FdPtr fd = open_file(client, "f");
-      ASSERT_TRUE(client.write(fd, 0, "N"));
+      ASSERT_TRUE(client.write(fd, 11, "s"));  // the client does not sync an append by itself
       settle();
-      group.cut_power(0);
+      lose_cache(group, 0);
       if (returns_before_sync) group.start(0);
       settle();
       group.stop(0);
       settle();
       ASSERT_TRUE(client.send(Fsync{.fd = fd}));
       group.start(0);
-      expect_healed_to(group, "New content");
+      expect_healed_to(group, "new contents");
       group.stop(1);
       settle();
       EXPECT_TRUE(client.send(Fsync{.fd = fd}));
     });
+}
+
+TEST_F(PowerLossTest, ASyncThatCouldBlameNobodyDoesNotHideALaterLoss) {
+  with_file({}, [](SimGroup& group, GroupClient& client) {
+    const FdPtr fd = open_file(client, "f");
+    ASSERT_TRUE(client.write(fd, 0, "N"));
+    for (const std::size_t brick : {0U, 1U}) group.network.cut(SimGroup::host(brick));
+    for (const std::size_t brick : {0U, 1U}) lose_cache(group, brick);
+    settle();  // the client syncs the last replica as it releases its lock
+    group.cut_power(2);
+    for (const std::size_t brick : {0U, 1U}) {
+      std::ofstream(group.path(brick) + "/f") << "new content";
+      group.start(brick);
+    }
+    settle();
+    EXPECT_EQ(client.content("f").value_or("error"), "new content");
+    EXPECT_FALSE(client.send(Fsync{.fd = fd}));
+  });
 }
 
 TEST_F(PowerLossTest, AVerifiedBrickIsTrustedAgain) {
