@@ -109,6 +109,12 @@ Result<Healed> Healer::heal_data_of(Call& call, const FdPtr& fd, ChildSet presen
   if (!lock_all(lock, present, false)) return Healed::incomplete;
   Healed outcome = Healed::incomplete;
   std::optional<DataPlan> plan = plan_data(call, inode, present, request, outcome);
+  // The next step can blame the absent replicas, which is right only if the source is intact.
+  if (plan && !absent_and_unblamed(plan->seen).empty() &&
+      verify_source(call, inode, plan->source, plan->sources, plan->seen) == Source::unusable) {
+    plan.reset();
+    outcome = Healed::incomplete;
+  }
   Result<Void> cut = Void{};
   if (plan)
     cut = blame_absent(call, inode, ChangeType::data, plan->before, plan->sinks - plan->peers);

@@ -256,6 +256,12 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
   return succeeded(group_.wind_all(children, call, op));
 }
 
+/// These replicas may be intact, so heal waits for them if its source is damaged.
+ChildSet Healer::absent_and_unblamed(const ReplicaStates& seen) const {
+  return group_.all() - group_.arbiters() - answered(seen) -
+         accused(witnesses_of(seen), ChangeType::data);
+}
+
 /// A failed write-back discards data that the brick has acknowledged, and only a sync reveals it.
 /// Heal syncs a source before the other replicas depend on it. If its disk fails, the source is
 /// blamed, and the next heal uses another one of `good`. The damage of the last good replica is
@@ -263,6 +269,7 @@ ChildSet Healer::make_durable(Call& call, const InodePtr& inode, std::uint32_t t
 Healer::Source Healer::verify_source(Call& call, const InodePtr& inode, std::size_t source,
                                      ChildSet good, const ReplicaStates& seen) {
   if (!group_.options().ensure_durability && with_loss(seen).empty()) return Source::intact;
+  good |= absent_and_unblamed(seen);
   const bool is_last = (good - group_.arbiters() - ChildSet::of(source)).empty();
   Fsync op{.fd = Fd::anonymous(inode, O_RDWR)};
   if (is_last) op.xdata.set_int(lost_writes::accepted_key, 1);

@@ -156,6 +156,7 @@ class Healer final : public HealWork {
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
   ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
+  ChildSet absent_and_unblamed(const ReplicaStates& seen) const;
   enum class Source : std::uint8_t { intact, damaged_but_last, unusable };
   Source verify_source(Call& call, const InodePtr& inode, std::size_t source, ChildSet good,
                        const ReplicaStates& seen);

@@ -73,6 +73,8 @@ std::optional<Healer::SmallFilePlan> Healer::plan_small_file(const Inspection& f
       !with_loss(found.seen).empty() || data->has_witness(data->sources) ||
       attributes->has_witness(attributes->sources))
     return std::nullopt;
+  if (has_dirty(found.witnesses, ChangeType::data) && !absent_and_unblamed(found.seen).empty())
+    return std::nullopt;
   const auto reply = [&](std::size_t child) -> const Lookup::Reply& {
     return **found.answers[child];
   };

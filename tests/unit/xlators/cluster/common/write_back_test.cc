@@ -483,5 +483,28 @@ TEST_F(WriteBackTest, AWriterLearnsOfALossThatFollowsARestartOfTheBrick) {
     });
 }
 
+TEST_F(WriteBackTest, HealAcceptsNoDamageWhileAnIntactReplicaIsDown) {
+  for (const bool is_sink_dirty : {false, true})
+    with({.bricks = 3}, [&](WriteBackScene& scene) {
+      if (is_sink_dirty) {
+        EXPECT_TRUE(scene.writer.write(scene.fd, 0, "x"));
+      }
+      scene.group.stop(0);
+      settle();
+      scene.append();
+      settle();
+      scene.group.stop(2);
+      scene.group.start(0);
+      settle();
+      scene.lose_writes_on(1);
+      scene.heal();
+      scene.group.start(2);
+      settle();
+      scene.heal();
+      EXPECT_TRUE(scene.is_read_right());
+      expect_equal_and_clean(scene.group);
+    });
+}
+
 }  // namespace
 }  // namespace ashlar
