@@ -171,7 +171,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   void check_later(const Loc& loc, const InodePtr& inode);
 
   // files.cc
-  Result<Fsync::Reply> sync_and_unlock(Call& call, const FdPtr& fd, HeldLockPtr acquired);
+  Result<Fsync::Reply> sync_and_unlock(Call& call, const Fsync& op, HeldLockPtr acquired);
   Result<Void> sync_for_close(Call& call, const FdPtr& fd);
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op, std::int32_t flags, std::int32_t brick_flags);

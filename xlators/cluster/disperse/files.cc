@@ -4,6 +4,7 @@
 
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/clone_support.h"
@@ -110,7 +111,8 @@ Result<Void> Disperse::sync_for_close(Call& call, const FdPtr& fd) {
   const Shield shield;
   // A file that cannot be locked now has lost nothing, so that error is not kept.
   TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
-  const Result<Fsync::Reply> synced = sync_and_unlock(call, fd, std::move(acquired));
+  const Result<Fsync::Reply> synced =
+      sync_and_unlock(call, Fsync{.fd = fd, .datasync = true}, std::move(acquired));
   if (synced) return Void{};
   // The application may ignore the result of close, and rely on a later fsync.
   if (is_disk_error(synced.error().code)) state.sync_error = synced.error();
@@ -140,14 +142,16 @@ Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   const FdPtr fd = op.fd;
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
-  return sync_and_unlock(call, fd, std::move(acquired));
+  return sync_and_unlock(call, op, std::move(acquired));
 }
 
 /// Also reports, once, the losses that earlier syncs have found. Suspends.
-Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const FdPtr& fd, HeldLockPtr acquired) {
+Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const Fsync& op, HeldLockPtr acquired) {
   const LockRef held(locks_, std::move(acquired));
   std::lock_guard no_writes(held->writing);
-  Result<Fsync::Reply> reply = held->sync_on_quorum(call, fd);
+  const FdPtr& fd = op.fd;
+  Result<Fsync::Reply> reply =
+      op.datasync ? held->sync_on_quorum(call, fd) : held->sync_with_attributes(call, fd);
   // A disk error reports the loss of the writes, so their rollback must not report it again.
   if (!reply && is_disk_error(reply.error().code)) group_.has_unsynced_writes(*fd->inode()) = false;
   // One error reports all earlier losses.
@@ -164,7 +168,7 @@ Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const FdPtr& fd, Held
 }
 
 /// A brick that cannot sync is behind from then on.
-/// cost  1 round trip; 3 more when a brick fails. Suspends.
+/// cost  1 round trip; up to 3 more when a brick fails or is down. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
   Fsyncdir full{.fd = op.fd};
@@ -188,8 +192,15 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
       if (!with_disk_error(answers).empty()) held->leave_in_doubt(ChangeType::entry);
       return std::unexpected(group_.relevant_error(answers));
     }
-    if (done == members) return Fsyncdir::Reply{};
-    TRY_VOID(held->confirm(done, ChangeType::entry));
+    if (done != members) {
+      TRY_VOID(held->confirm(done, ChangeType::entry));
+    } else {
+      if (directory_sync::is_internal(*full.fd)) return Fsyncdir::Reply{};
+      const Result<bool> has_new_version = held->exclude_unsynced_attributes();
+      const bool is_removed = !has_new_version && has_new_version.error() == Errno::stale;
+      if (is_removed || has_new_version == false) return Fsyncdir::Reply{};
+      TRY_VOID(has_new_version);
+    }
     answers = group_.wind_all(held->members(), call, full);  // for the new version
   }
 }

@@ -164,6 +164,12 @@ Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, co
   return Void{};
 }
 
+Result<Void> settle_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat,
+                          const Lookup::Reply& right) {
+  return stat.ctime > right.stat.ctime && !stat.is_dir() ? equalize_ctime(group, call, child, stat)
+                                                         : advance_ctime(group, call, child, right);
+}
+
 Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
                            const Lookup::Reply& right) {
   if (!right.xdata.contains(keys::mdata)) return Void{};  // each brick has times of its own

@@ -35,6 +35,10 @@ Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
 /// The child's is later if heal has undone a change that only this child had made.
 /// cost  1 round trip, and 1 for each child that differs. Suspends.
 Result<Void> equalize_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat);
+/// Gives all copies one ctime after heal has restored a name on the child, whose copy had `stat`.
+/// cost  as one of the two above. Suspends.
+Result<Void> settle_ctime(ChildGroup& group, Call& call, std::size_t child, const Iatt& stat,
+                          const Lookup::Reply& right);
 /// As equalize_ctime(), for a file that has just lost a name on the child.
 /// cost  0, or 2 round trips if the file has other names. Suspends.
 Result<Void> advance_ctime_of_removed(ChildGroup& group, Call& call, std::size_t child,

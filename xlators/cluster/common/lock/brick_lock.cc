@@ -210,15 +210,16 @@ Result<DictReply> update_counters(ChildGroup& group, std::size_t child, BrickLoc
     if (range.start != 0) xdata.set_int(compound_keys::unlock_start, range.start);
     if (lock.is_last_fd_user) xdata.set_int(compound_keys::then_release, 1);
   }
-  if (lock.fd)
-    return group.wind(
+  if (!lock.fd) {
+    Result<DictReply> reply = group.wind(
         child, lock.call,
-        Fxattrop{.fd = lock.fd, .flags = lock.width, .dict = counters, .xdata = std::move(xdata)});
-  return group.wind(child, lock.call,
-                    Xattrop{.loc = Loc::of(lock.inode),
-                            .flags = lock.width,
-                            .dict = counters,
-                            .xdata = std::move(xdata)});
+        Xattrop{.loc = Loc::of(lock.inode), .flags = lock.width, .dict = counters, .xdata = xdata});
+    // A change through an fd may have joined the lock meanwhile, and must work on a deleted file.
+    if (reply || reply.error() != Errno::stale || !lock.fd) return reply;
+  }
+  return group.wind(
+      child, lock.call,
+      Fxattrop{.fd = lock.fd, .flags = lock.width, .dict = counters, .xdata = std::move(xdata)});
 }
 
 bool is_unlocked(const Result<DictReply>& reply) {

@@ -416,10 +416,10 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
   // An unlinked file that clients hold open is intact, so link it again. GlusterFS's bricks refuse.
   if (found && !is_there && !is_linkto(stat) &&
       group_.wind(child, call, Link{.from = known, .to = place}))
-    return advance_ctime(group_, call, child, right);
+    return settle_ctime(group_, call, child, found->stat, right);
   if (is_there) {
     TRY(const bool is_moved, anonymous_.restore(call, child, object, place));
-    if (is_moved) return advance_ctime(group_, call, child, right);
+    if (is_moved) return settle_ctime(group_, call, child, found->stat, right);
   }
   const bool has_content = stat.is_regular() || stat.is_dir();
   // A directory that cannot be located is recreated too.
@@ -449,7 +449,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         group_.wind(child, owner, Symlink{.loc = place, .linkname = target.path, .xdata = xdata}));
   } else if (is_there) {
     TRY_VOID(group_.wind(child, call, Link{.from = known, .to = place}));
-    TRY_VOID(advance_ctime(group_, call, child, right));
+    TRY_VOID(settle_ctime(group_, call, child, found->stat, right));
   } else {
     TRY_VOID(add_linkto(group_, call, source, stat, xdata));
     TRY_VOID(group_.wind(

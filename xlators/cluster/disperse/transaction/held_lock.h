@@ -164,6 +164,13 @@ class HeldLock : public SharedLock {
   Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
   /// As sync(), but fails with notconn if the remaining members are no quorum.
   Result<Fsync::Reply> sync_on_quorum(Call& call, const FdPtr& fd);
+  /// As sync_on_quorum(), with exclude_unsynced_attributes().
+  Result<Fsync::Reply> sync_with_attributes(Call& call, const FdPtr& fd);
+  /// A change of attributes on all bricks raises no version. A brick that misses the next sync can
+  /// lose that change, so this leaves it behind. Returns whether there is a new version to sync.
+  /// cost  0, or 1 round trip for each lock while a brick is down. Suspends.
+  /// errors  as prepare()
+  Result<bool> exclude_unsynced_attributes();
   /// Returns the state to which the bricks must be able to roll back after a write whose lowest
   /// fragment offset is `offset`.
   /// cost  0, or that of sync() when there is no such state or it is old. Suspends.

@@ -157,6 +157,24 @@ Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {
   return reply;
 }
 
+Result<Fsync::Reply> HeldLock::sync_with_attributes(Call& call, const FdPtr& fd) {
+  const Result<bool> prepared = exclude_unsynced_attributes();
+  for (;;) {
+    TRY(Fsync::Reply reply, sync_on_quorum(call, fd));  // the data is synced in any case
+    TRY_VOID(prepared);
+    TRY(const bool has_lost_member, exclude_unsynced_attributes());
+    if (!has_lost_member) return reply;
+  }
+}
+
+Result<bool> HeldLock::exclude_unsynced_attributes() {
+  if (behind_metadata_.contains(group_.all() - members())) return false;
+  const Result<Void> raised = prepare(ChangeType::metadata);
+  if (!raised && raised.error() == Errno::rofs) return false;  // a reader may call fsync too
+  TRY_VOID(raised);
+  return true;
+}
+
 /// The kernel forgets a failed write-back, and the next sync would succeed. The mark remembers it.
 void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);

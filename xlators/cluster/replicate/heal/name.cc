@@ -595,9 +595,7 @@ Result<Void> Healer::recreate(Call& call, std::size_t child, const Loc& place, s
   TRY_VOID(cluster::check_handle_was_read(there));
   const bool is_there = there.has_value();
   const auto settle_ctime = [&] {
-    return there->stat.ctime > stat.ctime && !stat.is_dir()
-               ? equalize_ctime(group_, call, child, there->stat)
-               : advance_ctime(group_, call, child, **found.answers[source]);
+    return cluster::settle_ctime(group_, call, child, there->stat, **found.answers[source]);
   };
   if (is_there && (stat.is_dir() ? anonymous_.are_used() : anonymous_.can_replace())) {
     TRY(const bool is_moved, anonymous_.restore(call, child, inode, place));

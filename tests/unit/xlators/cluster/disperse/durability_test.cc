@@ -8,6 +8,7 @@
 #include <map>
 
 #include "protocol/append_keys.h"
+#include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
@@ -1357,6 +1358,66 @@ TEST_F(DurabilityTest, TheTailOfAFailedTruncationDoesNotReturnWhenTheFileGrows) 
     scene.content = scene.write(8999, 1);
     EXPECT_TRUE(scene.client.read(scene.fd, 0, 1 << 20) == scene.content);
   }));
+}
+
+TEST_F(DurabilityTest, AWriteToADeletedFileCanJoinALockThatBeganWithoutAnFd) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    this_fiber::sleep_for(5s);
+    SimGroup::gate(*scene.graph, 1).before = [](std::string_view fop) {
+      if (fop == Inodelk::name) this_fiber::sleep_for(1s);
+      return Errno::ok;
+    };
+    Nursery first;
+    first.spawn([&] {
+      Fxattrop count{.fd = Fd::anonymous(scene.fd->inode(), O_RDWR)};
+      count.dict.set_bytes(DictKey("trusted.count"), std::string(4, '\1'));
+      (void)scene.client.send(count);  // an anonymous fd need not reach a deleted file
+    });
+    this_fiber::sleep_for(100ms);
+    first.spawn([&] { EXPECT_TRUE(scene.client.write(scene.fd, 0, "new")); });
+    for (const std::size_t brick : {0U, 1U, 2U}) {
+      Call call;
+      Unlink removal{.loc = Loc::of(scene.client.root(), "f")};
+      Xlator& child = SimGroup::gate(*scene.graph, brick);
+      EXPECT_TRUE(child.fop(call, removal));
+    }
+    first.join();
+    EXPECT_EQ(scene.client.read(scene.fd, 0, 3).value_or("error"), "new");
+  }));
+}
+
+void lose_power_around_sync_of_xattr(SimGroup& group, const std::string& name) {
+  Scene scene(group);
+  const InodePtr directory = make_directory(scene.client, scene.client.root(), "d");
+  const FdPtr fd = name == "d" ? directory_sync::fd_for_application(directory) : scene.fd;
+  const auto set = [&](const char* key) {
+    Setxattr op{.loc = Loc::of(fd->inode())};
+    op.dict.set_bytes(DictKey(key), "value");
+    return scene.client.send(op).has_value();
+  };
+  ASSERT_TRUE(set("user.synced"));
+  GroupTest::settle();
+  group.cut_power(0);
+  ASSERT_EQ(::removexattr(scene.path(0, name).c_str(), "user.synced"), 0);
+  GroupTest::settle();
+  ASSERT_TRUE(name == "d" ? scene.client.send(Fsyncdir{.fd = fd}).has_value()
+                          : scene.client.send(Fsync{.fd = fd}).has_value());
+  GroupTest::settle();
+  for (const std::size_t brick : {1U, 2U}) group.cut_power(brick);
+  for (const std::size_t brick : {0U, 1U}) group.start(brick);
+  GroupTest::settle();
+  EXPECT_FALSE(set("user.later")) << "only one up-to-date brick is up";
+  group.start(2);
+  verify_and_heal(group);
+  for (const std::size_t brick : {0U, 1U, 2U})
+    EXPECT_EQ(::getxattr(scene.path(brick, name).c_str(), "user.synced", nullptr, 0), 5) << name;
+}
+
+TEST_F(DurabilityTest, ABrickThatHasMissedASyncIsNoSourceOfAttributes) {
+  for (const char* name : {"f", "d"})
+    REQUIRE_BRICKS(simulate(
+        1, small_group, [&](SimGroup& group) { lose_power_around_sync_of_xattr(group, name); }));
 }
 
 }  // namespace

@@ -366,6 +366,13 @@ TEST_F(FaultTest, ARenameOfANameOnWhichTheBricksDifferReplacesNothing) {
 }
 
 /// A listing takes its attributes from one brick, so each brick must have the right ctime.
+FileTime ctime_on(GroupClient& client, std::size_t brick, const char* name) {
+  Call call;
+  Lookup look{.loc = Loc::of(client.root(), name)};
+  Xlator& child = SimGroup::gate(client.graph(), brick);
+  return child.fop(call, look).value().stat.ctime;
+}
+
 TEST_F(FaultTest, TheHealOfANameBringsTheCtimeOfItsFile) {
   const SimGroup::Plan plan{.bricks = 3, .redundancy = 1, .has_times = true};
   REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
@@ -386,15 +393,32 @@ TEST_F(FaultTest, TheHealOfANameBringsTheCtimeOfItsFile) {
     group.start(2);
     GroupTest::settle();
     heal_all(group);
-    for (const char* name : {"renamed", "linked", "unlinked"}) {
-      const auto ctime_on = [&](std::size_t brick) {
-        Call call;
-        Lookup look{.loc = Loc::of(client.root(), name)};
-        Xlator& child = SimGroup::gate(*graph, brick);
-        return child.fop(call, look).value().stat.ctime;
-      };
-      EXPECT_EQ(ctime_on(2), ctime_on(0)) << name;
-    }
+    for (const char* name : {"renamed", "linked", "unlinked"})
+      EXPECT_EQ(ctime_on(client, 2, name), ctime_on(client, 0, name)) << name;
+    graph->stop();
+  }));
+}
+
+TEST_F(FaultTest, AllFragmentsHaveOneCtimeAfterHealHasUndoneARename) {
+  SimGroup::Plan plan{.bricks = 3, .redundancy = 1, .has_times = true};
+  plan.options["volume-id"] = SimGroup::volume_id;  // for anonymous inodes
+  REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    for (const char* name : {"f", "g"}) make_file(client, name, name);
+    this_fiber::sleep_for(3s);
+    group.stop(1);
+    SimGroup::gate(*graph, 0).before = [](std::string_view fop) {
+      return fop == "rename" ? Errno::notconn : Errno::ok;
+    };
+    EXPECT_FALSE(client.send(Rename{.from = named(client, "g"), .to = named(client, "f")}));
+    SimGroup::gate(*graph, 0).before = {};
+    group.start(1);
+    GroupTest::settle();
+    heal_all(group);
+    for (const std::size_t brick : {0U, 1U})
+      EXPECT_EQ(ctime_on(client, brick, "g"), ctime_on(client, 2, "g"));
     graph->stop();
   }));
 }
