@@ -268,9 +268,8 @@ Result<Void> Rebalance::complete_directory(Directory& directory) {
   if (is_node_job()) return Void{};
   if (directory.is_complete) {
     if (!directory.is_committed) TRY_VOID(sync_all(directory.inode));
-    // A brick that has restarted may have lost a linkto file before the sync.
-    if (directory.connection_changes == context_.connection_changes)
-      write_commit_hash(directory.inode, *directory.layout);
+    const bool has_reconnected = directory.connection_changes != context_.connection_changes;
+    write_commit_hash(directory.inode, *directory.layout, has_reconnected);
     return Void{};
   }
   return is_class_task() && !directory.is_new ? Void{} : sync_once(directory);

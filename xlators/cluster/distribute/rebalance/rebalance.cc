@@ -484,8 +484,9 @@ std::string Rebalance::path_of(Child child, const Loc& name) {
 }
 
 /// Gives the directory the volume's commit hash, unless a client's heal has changed the layout
-/// since it was `crawled`.
-void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) {
+/// since it was `crawled`, or a brick has reconnected and may have lost an unsynced linkto file.
+void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled,
+                                  bool has_reconnected) {
   const std::optional<std::uint32_t> hash = commit_hash();
   if (!hash) return;
   Result<LockSet> locks = lock_layout(inode);
@@ -503,6 +504,13 @@ void Rebalance::write_commit_hash(const InodePtr& inode, const Layout& crawled) 
       return;
     }
     if (view.layout[child].range.commit != *hash) behind.push_back(child);
+  }
+  if (has_reconnected) {
+    log_.info(
+        "<gfid:{}> gets no commit hash, because a brick has reconnected during its crawl; "
+        "lookups of missing names in it ask all subvolumes until the next rebalance",
+        inode->gfid().text());
+    return;
   }
   const Answers<Setxattr> written = at_some<Setxattr>(behind, call, [&](Child child) {
     Range range = view.layout[child].range;

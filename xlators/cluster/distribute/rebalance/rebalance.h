@@ -111,7 +111,7 @@ class Rebalance : Component {
   void count_failed_directory(const Loc& name, const Error& error);
   std::string path_of(Child child, const Loc& name);
   Migrator::Policy policy_for(Child child, ClassSet classes);
-  void write_commit_hash(const InodePtr& directory, const Layout& crawled);
+  void write_commit_hash(const InodePtr& directory, const Layout& crawled, bool has_reconnected);
   bool is_ending() const;
   std::size_t concurrency() const;
 
