@@ -194,7 +194,8 @@ struct FileState {
     if (!written_at || *written_at <= stat.mtime) return;
     // A reply that predates the stored time may arrive after the store. An mtime that was set
     // explicitly since then has a later ctime.
-    if (!is_time_stored || stat.ctime < *written_at) stat.mtime = stat.ctime = *written_at;
+    if (!is_time_stored || stat.ctime < *written_at) stat.mtime = *written_at;
+    stat.ctime = std::max(stat.ctime, *written_at);
   }
 };
 

@@ -115,6 +115,19 @@ TEST_P(ShardedTest, TheSizeInTheReplyToASetattrIsNotCached) {
   });
 }
 
+TEST_P(ShardedTest, TheTimeOfAWriteDoesNotHideALaterCtime) {
+  volume.options["performance.write-behind"] = "off";
+  share([&](App& holder, App& other) {
+    use_fast_network();
+    write_at(other, "d/f0", block, "y");
+    const FdPtr fd = holder.send(Open{.loc = holder.at("d/f0"), .flags = O_WRONLY}).fd;
+    write_at(holder, "d/f0", block, "z", fd);
+    holder.chmod(fd->inode(), 0600);
+    const Iatt seen = holder.stat("d/f0");
+    EXPECT_TRUE(seen.ctime > seen.mtime);
+  });
+}
+
 using ShardRemovalTest = ShardedTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, ShardRemovalTest, testing::Values("replica3"));
 
