@@ -47,6 +47,14 @@ bool is_uncertain(const Error& error) {
          !error.xdata.contains(rename_keys::not_sent);
 }
 
+/// A rename that has failed for lack of space can have reached some replicas, and heal then
+/// completes it. If the next step finds no name, the unlink must not claim that there was none.
+Result<Unlink::Reply> after_failed_rename(const Error& error, Result<Unlink::Reply> reply) {
+  const bool is_in_doubt = error == Errno::nospc && !error.xdata.contains(rename_keys::not_sent);
+  if (is_in_doubt && !reply && is_gone(reply.error())) return std::unexpected(error);
+  return reply;
+}
+
 /// Marks a file from its creation until its first close.
 struct Unclosed final : Slot {};
 
@@ -287,7 +295,7 @@ Result<Unlink::Reply> Recycle::keep_file(Call& call, Unlink& op, const Entry& en
   if (!directory) return cannot_keep(call, op, directory.error());
   Result<Unlink::Reply> reply = rename_into_bin(call, op, entry, unexamined);
   if (reply || is_uncertain(reply.error())) return reply;
-  return examine_and_keep(call, op, entry);
+  return after_failed_rename(reply.error(), examine_and_keep(call, op, entry));
 }
 
 /// For a file that the bricks have refused to rename. It also finds the error of an unlink that
@@ -314,7 +322,8 @@ Result<Unlink::Reply> Recycle::examine_and_keep(Call& call, Unlink& op, const En
       return reply;
     // The directory may have expired, or may not suit the subvolumes that are up now.
     if (is_gone(error) || error == Errno::notconn) bin_.forget(call);
-    if (!is_gone(error) || attempt == attempts_max) return cannot_keep(call, op, error);
+    if (!is_gone(error) || attempt == attempts_max)
+      return after_failed_rename(error, cannot_keep(call, op, error));
   }
 }
 

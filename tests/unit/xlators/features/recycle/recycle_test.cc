@@ -274,5 +274,18 @@ TEST_F(RecycleTest, ExpiresEntriesAndTheirShardsAfterTheirDays) {
   });
 }
 
+TEST_F(RecycleTest, AnUnlinkThatHasTakenEffectDoesNotReportAMissingName) {
+  run("replica3", [&] {
+    App app = mount_with_gate("a");
+    app.create(app.name("f"), "data");
+    gate_of(app).after = [](std::string_view fop) {
+      return fop == "rename" ? Errno::nospc : Errno::ok;
+    };
+    const auto removed = app.attempt(Unlink{.loc = app.name("f")});
+    ASSERT_FALSE(removed);
+    EXPECT_EQ(removed.error().code, Errno::nospc);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar::recycle
