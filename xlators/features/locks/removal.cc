@@ -11,10 +11,10 @@
 namespace ashlar::locks {
 namespace {
 
-/// Distribute takes each of its locks on a file before a replica or disperse set locks a name for
-/// it. A removal holds the lock on its name, so waiting for one of them would reverse that order.
+/// A client takes distribute's locks on a file or a layout before it locks names. A removal holds
+/// the lock on its name, so waiting for one of them would reverse that order.
 bool precedes_name_locks(std::string_view domain) {
-  return domain.starts_with("dht.file.") || domain == unlink_keys::copy_domain;
+  return domain.starts_with("dht.") || domain == unlink_keys::copy_domain;
 }
 
 /// A rename, a heal or a cleanup holds the lock on the name. The holder of the file lock takes that

@@ -87,7 +87,7 @@ TEST_F(RemovalTest, AlsoOfDirectoriesAndOfTheTargetOfARename) {
 
 TEST_F(RemovalTest, DoesNotWaitForLocksThatPrecedeTheLockOnItsName) {
   with_tree([&] {
-    for (const char* domain : {"ashlar.file.copy", "dht.file.rename"})
+    for (const char* domain : {"ashlar.file.copy", "dht.file.rename", "dht.layout.heal"})
       ASSERT_EQ(inodelk(call_of(bob), Flock::write, {}, LockCmd::setlk, domain), Errno::ok);
     EXPECT_EQ(start_unlink(alice)->outcome, Errno::ok);
   });
