@@ -81,6 +81,9 @@ class Node {
   /// Opens it for reading and acts on the descriptor from then on; for regular files and
   /// directories only. cost  1 syscall, and another for the close
   Errno open_for_xattrs();
+  /// As open_for_xattrs() and stat(). The node stays closed if a rename has given its name to an
+  /// object of a type that cannot be opened.
+  Errno open_and_stat(struct stat& st);
   bool is_open() const { return fd_ >= 0; }
   int fd() const { return fd_; }
   int dirfd() const { return dirfd_; }

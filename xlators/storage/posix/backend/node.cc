@@ -79,6 +79,12 @@ Errno Node::open_for_xattrs() {
   return Errno::ok;
 }
 
+Errno Node::open_and_stat(struct stat& st) {
+  const Errno opened = open_for_xattrs();
+  if (const Errno found = stat(st); found != Errno::ok) return found;
+  return S_ISREG(st.st_mode) || S_ISDIR(st.st_mode) ? opened : Errno::ok;
+}
+
 ssize_t Node::get_xattr(const char* name, void* value, std::size_t size) const {
   if (fd_ >= 0) return or_minus_errno(::fgetxattr(fd_, name, value, size));
   if (has_xattrat.load(std::memory_order_relaxed)) {

@@ -161,10 +161,8 @@ Error miss(const Node& parent, const Dict& xdata, std::string_view origin) {
 Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
   Node node = Node::of_name(dirfd, lookup.name());
   const ino_t seen_ino = found.st.st_ino;
-  if (can_open(found.st)) {
-    if (const Errno opened = node.open_for_xattrs(); opened != Errno::ok) return fail(opened);
-    if (const Errno again = node.stat(found.st); again != Errno::ok) return fail(again);
-  }
+  if (can_open(found.st))
+    if (const Errno opened = node.open_and_stat(found.st); opened != Errno::ok) return fail(opened);
   if (found.st.st_ino != seen_ino) {
     // A rename has given the name to another object meanwhile, so the cached facts do not apply.
     found.gfid = {};

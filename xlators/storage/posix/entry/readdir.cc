@@ -187,8 +187,7 @@ Result<Void> examine(const XattrRequest& request, int dirfd, const DirEntry& ent
   const bool reads_mdata = request.settings.options.ctime && !found.is_mdata_known;
   const bool needs_more = found.gfid.is_null() || reads_mdata || has_request_keys(request.keys);
   const bool can_open = entry.d_type == DT_REG || entry.d_type == DT_DIR;
-  Errno outcome = needs_more && can_open ? node.open_for_xattrs() : Errno::ok;
-  if (outcome == Errno::ok) outcome = node.stat(found.st);
+  Errno outcome = needs_more && can_open ? node.open_and_stat(found.st) : node.stat(found.st);
   if (outcome != Errno::ok) return fail(outcome);
   // Only a lookup checks the handle of a directory.
   found.may_lack_handle =

@@ -14,6 +14,7 @@ namespace {
 struct PutFaults {
   std::atomic<bool> lacks_tmpfile = false, lacks_empty_path = false, is_full = false;
   std::function<void()> before_link;
+  std::function<void(std::string_view)> before_open;
 } faults;
 
 int fail_with(int code) {
@@ -32,6 +33,7 @@ ssize_t __real_pwritev64(int fd, const iovec* parts, int count, off64_t offset);
 int __wrap_openat64(int dirfd, const char* path, int flags, ...) {
   const bool is_tmpfile = (flags & O_TMPFILE) == O_TMPFILE;
   if (is_tmpfile && faults.lacks_tmpfile) return fail_with(EOPNOTSUPP);
+  if (faults.before_open) faults.before_open(path);
   va_list rest;
   va_start(rest, flags);
   const mode_t mode = is_tmpfile || (flags & O_CREAT) != 0 ? va_arg(rest, mode_t) : 0;
@@ -166,6 +168,21 @@ TEST_P(PosixPutTest, ASetIdBitIsRefused) {
     compound_keys::add_setattr(op.xdata, {.mode = 04755}, setattr_valid::mode);
     EXPECT_EQ(error_of(op), Errno::inval);
     EXPECT_FALSE(exists(path("f")));
+  });
+}
+
+TEST_F(PosixTest, ALookupFindsTheSymbolicLinkThatHasJustReplacedAFile) {
+  serve([&] {
+    must(Mknod{.loc = Loc::of(root(), "f"), .mode = S_IFREG | 0600U, .xdata = with_gfid(fresh())});
+    const Gfid link = fresh();
+    must(Symlink{.loc = Loc::of(root(), "s"), .linkname = "target", .xdata = with_gfid(link)});
+    faults.before_open = [&](std::string_view name) {
+      if (name == "f") std::filesystem::rename(path("s"), path("f"));
+    };
+    Lookup op{.loc = Loc::of(root(), "f")};
+    op.xdata.set_int(DictKey("user.any"), 1);
+    EXPECT_EQ(must(op).stat.gfid, link);
+    faults.before_open = {};
   });
 }
 
