@@ -324,6 +324,7 @@ std::shared_ptr<Process> Cluster::start_process(const std::string& name, Volume:
 
 void Cluster::kill(Process& process) {
   if (std::exchange(process.is_killed, true)) return;
+  killed_.insert(process.name);
   lock_model.forget(process);
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) {
     network.refuse(link(process, brick), true);
@@ -430,7 +431,7 @@ void Cluster::part(const std::string& link, bool is_silent) {
 }
 
 void Cluster::reunite(const std::string& link) {
-  network.refuse(link, false);
+  network.refuse(link, killed_.contains(link.substr(link.find('@') + 1)));
   network.cut(link);  // what was swallowed is missing from the stream
 }
 

@@ -199,6 +199,7 @@ class Cluster {
   std::vector<std::unique_ptr<Brick>> bricks_;
   std::unique_ptr<ThinArbiterHost> thin_arbiter_;
   std::map<std::string, Process*> processes_;  ///< By name; only those that run may be used.
+  std::set<std::string> killed_;               ///< These processes must never connect again.
   Processes clients_;
   std::shared_ptr<Process> daemon_;
   Mutex renewing_;
