@@ -506,5 +506,26 @@ TEST_F(WriteBackTest, HealAcceptsNoDamageWhileAnIntactReplicaIsDown) {
     });
 }
 
+TEST_F(WriteBackTest, HealOfADirtyFileDoesNotBlameTheAbsentIntactReplica) {
+  with({.bricks = 3, .has_arbiter = true}, [](WriteBackScene& scene) {
+    scene.append();
+    settle();
+    for (const std::size_t brick : {0U, 1U, 2U}) {
+      Call call;
+      Xattrop mark{.loc = Loc::of(scene.fd->inode())};
+      mark.dict.set_bytes(DictKey("trusted.afr.dirty"), std::string(12, '\0').replace(3, 1, "\1"));
+      Xlator& gate = SimGroup::gate(*scene.writer_graph, brick);
+      ASSERT_TRUE(gate.fop(call, mark));
+    }
+    scene.group.stop(1);
+    scene.lose_writes_on(0);
+    for (int pass = 0; pass < 2; ++pass) scene.heal();
+    scene.group.start(1);
+    settle();
+    scene.heal();
+    EXPECT_TRUE(scene.is_read_right());
+  });
+}
+
 }  // namespace
 }  // namespace ashlar
