@@ -223,11 +223,12 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   fragments_.resize(group_.size());
   dirty_added_.data += dirty.data;
   // Each repair is tried once. Those that discard less come first.
-  const std::array<std::function<bool(const Replies&)>, 4> repairs = {
+  const std::array<std::function<bool(const Replies&)>, 5> repairs = {
       [this](const Replies& seen) { return roll_back_last_change(seen); },
       [this](const Replies& seen) { return roll_back(seen.lacking); },
       [this](const Replies&) { return complete_attributes(); },
-      [this](const Replies&) { return align_versions(); }};
+      [this](const Replies&) { return align_versions(); },
+      [this](const Replies&) { return readmit_equal_attributes(); }};
   for (auto repair = repairs.begin();; ++repair) {
     const ChildSet silent = locked_ - succeeded(answers);
     Answers<Xattrop> others = xattrop(silent, counters, lock_.counter_xdata);

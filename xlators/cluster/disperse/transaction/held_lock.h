@@ -243,6 +243,8 @@ class HeldLock : public SharedLock {
   ChildSet with_common_data() const;
   ChildSet with_common_attributes() const;
   bool complete_attributes();
+  bool readmit_equal_attributes();
+  Result<Xattrop::Reply> copy_version(std::size_t source, std::size_t sink);
   bool align_versions();
 
   Group& group_;

@@ -203,12 +203,41 @@ bool HeldLock::complete_attributes() {
       succeeded(found) - current, [&](std::size_t sink) -> Result<Xattrop::Reply> {
         TRY_VOID(cluster::copy_all_attributes(group_, lock_.call, lock_.inode, **found[source],
                                               sink, **found[sink]));
-        Dict counters;
-        counters.set_bytes(keys::version, encode(seen_[source].version.minus(seen_[sink].version)));
-        counters.set_bytes(keys::dirty, encode(Counters{.data = 0, .metadata = 1}));
-        return *std::move(xattrop(ChildSet::of(sink), counters, {})[sink]);
+        return copy_version(source, sink);
       });
   group_.log_disk_errors("copying the attributes", lock_.inode->gfid(), answers);
+  return !succeeded(answers).empty();
+}
+
+/// Also marks the sink dirty, so that heal examines the object. cost  1 round trip. Suspends.
+Result<Xattrop::Reply> HeldLock::copy_version(std::size_t source, std::size_t sink) {
+  Dict counters;
+  counters.set_bytes(keys::version, encode(seen_[source].version.minus(seen_[sink].version)));
+  counters.set_bytes(keys::dirty, encode(Counters{.data = 0, .metadata = 1}));
+  return *std::move(xattrop(ChildSet::of(sink), counters, {})[sink]);
+}
+
+/// Handles bricks that are behind only because they have missed a sync. Enough bricks are a
+/// majority, so one of them has each acknowledged change. If they are equal, all of them have it.
+/// cost  0 to 2 round trips. Suspends.
+bool HeldLock::readmit_equal_attributes() {
+  const ChildSet pool =
+      most_alike(with_common_data(), [&](std::size_t child) { return seen_[child].version.data; });
+  if (!group_.is_enough(pool)) return false;
+  Lookup look{.loc = Loc::of(lock_.inode), .xdata = cluster::request_attributes()};
+  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
+  const Answers<Lookup> found = group_.wind_all(pool, lock_.call, look);
+  if (succeeded(found) != pool) return false;
+  std::size_t newest = pool.front();
+  for (const std::size_t child : pool) {
+    if (!cluster::have_same_attributes(**found[newest], **found[child]) ||
+        !have_same_status(**found[newest], **found[child]))
+      return false;
+    if (seen_[child].version.metadata > seen_[newest].version.metadata) newest = child;
+  }
+  const auto answers = group_.ask_all<Xattrop>(
+      pool - ChildSet::of(newest), [&](std::size_t sink) { return copy_version(newest, sink); });
+  group_.log_disk_errors("raising the version", lock_.inode->gfid(), answers);
   return !succeeded(answers).empty();
 }
 

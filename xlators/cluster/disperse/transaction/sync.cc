@@ -157,13 +157,12 @@ Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {
   return reply;
 }
 
+/// The data is synced first, because a member whose disk is full can fail to raise its version.
 Result<Fsync::Reply> HeldLock::sync_with_attributes(Call& call, const FdPtr& fd) {
-  const Result<bool> prepared = exclude_unsynced_attributes();
   for (;;) {
-    TRY(Fsync::Reply reply, sync_on_quorum(call, fd));  // the data is synced in any case
-    TRY_VOID(prepared);
-    TRY(const bool has_lost_member, exclude_unsynced_attributes());
-    if (!has_lost_member) return reply;
+    TRY(Fsync::Reply reply, sync_on_quorum(call, fd));
+    TRY(const bool has_new_version, exclude_unsynced_attributes());
+    if (!has_new_version) return reply;
   }
 }
 

@@ -835,6 +835,7 @@ TEST_F(DurabilityTest, ARollbackSucceedsOnBricksThatDifferInTheirAttributes) {
     Image changed = Image::of(scene.path(1));
     ++changed.xattrs["trusted.ec.version"][10];  // the metadata version
     changed.restore_xattrs(scene.path(1));
+    ASSERT_EQ(::chmod(scene.path(1).c_str(), 0600), 0);
 
     auto graph = group.start_client({{"background-heals", "0"}});
     this_fiber::sleep_for(1s);
@@ -1418,6 +1419,26 @@ TEST_F(DurabilityTest, ABrickThatHasMissedASyncIsNoSourceOfAttributes) {
   for (const char* name : {"f", "d"})
     REQUIRE_BRICKS(simulate(
         1, small_group, [&](SimGroup& group) { lose_power_around_sync_of_xattr(group, name); }));
+}
+
+TEST_F(DurabilityTest, ABrickThatHasMissedNothingButASyncStillCounts) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    settle();
+    group.stop(0);
+    settle();
+    ASSERT_TRUE(scene.client.send(Fsync{.fd = scene.fd}));
+    ASSERT_TRUE(
+        scene.client.send(Fsyncdir{.fd = directory_sync::fd_for_application(scene.client.root())}));
+    settle();
+    scene.stop_client();
+    group.stop(1);
+    group.start(0);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+    group.start(1);
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
 }
 
 }  // namespace
