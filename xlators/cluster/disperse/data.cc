@@ -61,6 +61,16 @@ void Disperse::report_unreadable(std::size_t child, const InodePtr& file) {
   heal_in_background(file);
 }
 
+namespace {
+
+/// Whether a change has reached only the bricks that are needed, although others are up.
+bool lacks_spare(const Group& group, const HeldLock& held) {
+  const ChildSet members = held.members();
+  return members.size() <= group.needed() && members != group.up();
+}
+
+}  // namespace
+
 /// Writes that share a stripe run one after another. Others are encoded in parallel, and may be
 /// sent together.
 /// cost  see StripeIo::encode and GroupCommit::write. Suspends.
@@ -104,8 +114,7 @@ Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
     write.extras.setattr = compound_keys::take_setattr(xdata);
   }
   TRY(PrePostReply done, commits_.write(*held, write));
-  if (const ChildSet members = held->members();
-      members.size() <= group_.needed() && members != group_.up()) {
+  if (lacks_spare(group_, *held)) {
     std::vector<const Fd*>& writers = good_bricks_.state(*inode).writers_without_spare;
     if (fd->is_anonymous())
       cluster::request_sync_at_close(done.xdata);
@@ -149,6 +158,8 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
   TRY(PrePostReply reply, io_.cut(call, *held, fd, size));
   if (size < before) held->clear_stale_tail();
   if (size > before) TRY_VOID(io_.write(call, *held, fd, change));
+  // As in sync_for_close(), but no close need follow a truncation.
+  if (size != before && lacks_spare(group_, *held)) TRY_VOID(held->sync_internally());
   group_.show_size(reply.prestat, before);
   group_.show_size(reply.poststat, size);
   return reply;

@@ -164,6 +164,8 @@ class HeldLock : public SharedLock {
   Result<Fsync::Reply> sync(Call& call, const FdPtr& fd);
   /// As sync(), but fails with notconn if the remaining members are no quorum.
   Result<Fsync::Reply> sync_on_quorum(Call& call, const FdPtr& fd);
+  /// A sync that no application has asked for. A disk error is also kept for the next fsync.
+  Result<Void> sync_internally();
   /// As sync_on_quorum(), with exclude_unsynced_attributes().
   Result<Fsync::Reply> sync_with_attributes(Call& call, const FdPtr& fd);
   /// A change of attributes on all bricks raises no version. A brick that misses the next sync can
@@ -223,7 +225,6 @@ class HeldLock : public SharedLock {
   FdPtr own_fd() const;
   Answers<Fxattrop> request(ChildSet targets, const Dict& xdata, const Counters& dirty = {});
   void find_base();
-  Result<Void> sync_internally();
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
   void detect_rollback();

@@ -1176,6 +1176,22 @@ TEST_F(DurabilityTest, CloseSyncsWritesThatHaveNoSpareFragmentAlthoughAllBricksA
     }));
 }
 
+TEST_F(DurabilityTest, ATruncationWithoutASpareFragmentSurvivesAPowerLoss) {
+  for (const std::uint64_t size : {8500U, 20'000U})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group, {{"background-heals", "0"}});
+      scene.fail("write", 2, Errno::notconn);
+      std::string content = scene.write(0, 100);
+      ASSERT_TRUE(scene.sync());
+      ASSERT_TRUE(scene.client.send(Truncate{.loc = Loc::of(scene.fd->inode()), .offset = size}));
+      content.resize(size);
+      scene.cut_power_of_all();
+      scene.stop_client();
+      group.start_all();
+      EXPECT_TRUE(read_anew(group) == content) << size;
+    }));
+}
+
 TEST_F(DurabilityTest, ACloseThatCannotLockTheFileLeavesNoErrorForTheNextFsync) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
     Scene scene(group, {{"background-heals", "0"}});
