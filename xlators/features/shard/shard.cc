@@ -226,9 +226,11 @@ Result<typename F::Reply> Shard::handle(Call& call, F& op) {
   } else if constexpr (std::same_as<F, Lk>) {
     // A read lock can replace a write lock.
     if (op.fd && op.cmd != LockCmd::getlk && op.flock.type != Flock::write)
-      if (const FileStatePtr written = known(op.fd->gfid()))
+      if (const FileStatePtr written = known(op.fd->gfid())) {
         // The lock is released in any case, and the next fsync reports a loss.
         (void)hand_over_writes(call, {.inode = op.fd->inode(), .state = written}, op.fd);
+        (void)store_times(op.fd->inode(), written);  // logged; the next flush or fsync retries
+      }
     Result<Lk::Reply> reply = pass(call, op);
     if (OpenFile* open = reply ? op.fd->slots().template get<OpenFile>(index()) : nullptr)
       track_locks(open->has_locks, op, *reply);

@@ -416,6 +416,25 @@ TEST_F(ShardSync, AWriterSyncsWhatItCannotAnnounce) {
   });
 }
 
+TEST_F(ShardSync, TheTimeOfAWriteDoesNotOverrideThatOfTheNextLockHolder) {
+  with_volume([&] {
+    SimClient one = client(), two = client();
+    const FdPtr fd = create(one, "f");
+    write(one, fd, 0, pattern(3 * block));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    const FdPtr other = open(two, "f");
+    ASSERT_TRUE(one.lock(fd, Flock::write));
+    write(one, fd, 2 * block, "changed");
+    ASSERT_TRUE(one.lock(fd, Flock::unlock));
+    ASSERT_TRUE(two.lock(other, Flock::write));
+    Fsetattr set{.fd = other, .valid = setattr_valid::mtime};
+    set.stbuf.mtime = {.sec = 1000};
+    ASSERT_TRUE(two.send(set));
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    EXPECT_EQ(two.lookup("f")->stat.mtime.sec, 1000);
+  });
+}
+
 TEST_F(ShardSync, FsyncCoversWhatAnotherClientHasOverwritten) {
   with_volume([&] {
     SimClient one = client(), two = client();
