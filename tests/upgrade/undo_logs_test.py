@@ -74,7 +74,8 @@ def check_file(volume, name, expected):
     assert (mount / name).read_bytes() == expected
     volume.node.gluster("volume", "heal", volume.name, "enable")
     volume.wait_until_healed()
-    fragments.assert_right(mount.path, volume.bricks, 1)
+    # While the daemon holds the file's lock, heal info takes a dirty count of one for a change in progress.
+    wait_for("correct and clean fragments", lambda: not fragments.differences(mount.path, volume.bricks, 1), poll_s=0.3)
     mount.unmount()
 
 
