@@ -217,10 +217,7 @@ std::optional<Healer::DataPlan> Healer::plan_data(Call& call, const InodePtr& in
       sizes_differ = sizes_differ || plan.size_of(child) != plan.size_of(counting.front());
     // Damaged replicas may differ in any way, and none of them is better than another.
     const bool are_all_damaged = !counting.empty() && with_loss(plan.seen).contains(counting);
-    if (are_all_damaged && !absent_and_unblamed(plan.seen).empty()) {
-      outcome = Healed::incomplete;
-      return std::nullopt;
-    }
+    if (are_all_damaged && !absent_and_unblamed(plan.seen).empty()) return std::nullopt;
     if (sizes_differ || direction->has_witness(plan.sources) ||
         (are_all_damaged && present == group_.all())) {
       ChildSet best;
