@@ -62,7 +62,7 @@ struct Scene {
       const std::function<void(std::size_t, Call&, Write&)>& adapt = [](auto, auto&, auto&) {}) {
     Nursery syncing;
     const std::ptrdiff_t syncs = count("fsync");
-    syncing.spawn([&] { EXPECT_TRUE(client.send(Fsync{.fd = fd})); });
+    syncing.spawn([&] { EXPECT_TRUE(client.send(Fsync{.fd = fd, .datasync = true})); });
     while (count("fsync") == syncs) this_fiber::sleep_for(1us);
     auto replies = parallel(parts, [&](const WriteParts::value_type& part) {
       Call call{.pid = 1, .lk_owner = LkOwner::from_number(1)};
