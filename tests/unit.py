@@ -153,6 +153,9 @@ def run(build, words, lacking=()):
     command += ["--num-processes", str(len(os.sched_getaffinity(0)) + 1)]  # some programs mostly wait
     status = subprocess.run([*command, *words], stdin=subprocess.DEVNULL).returncode
     records = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
+    for record in records:  # meson prints only the end of a long log
+        for name in sorted(set(re.findall(r"^\[  FAILED  \] (\S+\.[\w/]+)", record.get("stdout", ""), re.MULTILINE))):
+            print(f"FAIL {record['name']}: {name}")
     if not records or status != 0 and not any(count(record, lacking).failed for record in records):
         records.append({"name": "meson test", "result": f"exit status {status}"})
     return records
