@@ -72,10 +72,14 @@ def check_file(volume, name, expected):
     mount = volume.node.mount(volume.node, volume.name)
     volume.wait_for_bricks(mount, 3)
     assert (mount / name).read_bytes() == expected
+    # The reader can keep its lock for a minute. Heal takes the dirty count of a locked file for a change in progress.
+    mount.unmount()
     volume.node.gluster("volume", "heal", volume.name, "enable")
     volume.wait_until_healed()
-    # While the daemon holds the file's lock, heal info takes a dirty count of one for a change in progress.
-    wait_for("correct and clean fragments", lambda: not fragments.differences(mount.path, volume.bricks, 1), poll_s=0.3)
+    wait_for("an empty heal index", lambda: not any(
+        any((brick / ".glusterfs/indices/xattrop").glob("????????-*")) for brick in volume.bricks))
+    mount = volume.node.mount(volume.node, volume.name)
+    fragments.assert_right(mount.path, volume.bricks, 1)
     mount.unmount()
 
 
