@@ -1,5 +1,5 @@
 project('ashlar', 'cpp',
-  version: '0.4.0',
+  version: '0.5.0',
   license: 'MIT',
   meson_version: '>=0.63.0',
   default_options: [
