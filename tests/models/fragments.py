@@ -3,13 +3,14 @@
 
 A client writes twice to a stripe, and syncs it. The stripe lies either within the synced part of the file or behind it.
 All bricks lose power during any step, which each brick has taken or not. Each disk then has any chunk since its last
-sync, and independently any version since its last sync. Recovery must succeed, and must return a content that the
-stripe has had since the last acknowledged sync.
+sync, and independently any version since its last sync. As many bricks as the redundancy may never return, and the
+power may fail again during the rollback. Recovery must return a content that the stripe has had since the last
+acknowledged sync. It may fail only if too few of the bricks that have returned were targets of that sync.
 
 The program checks that the design has this property, and that it loses the property without any one of its rules.
 
-The erasure code is that of the product, with chunks of one symbol. The model assumes that all bricks return, that
-recovery is not interrupted, and that the file is not truncated.
+The erasure code is that of the product, with chunks of one symbol. The model assumes that the file is not
+truncated. write_epochs.py explores how a brick knows that it has lost writes.
 """
 
 import sys
@@ -17,7 +18,7 @@ from collections import Counter
 from collections.abc import Iterator
 from enum import Enum
 from functools import cache
-from itertools import combinations_with_replacement, product
+from itertools import combinations, combinations_with_replacement, product
 from typing import NamedTuple
 
 Chunks = tuple[int, ...]
@@ -29,6 +30,9 @@ class Rule(Enum):
     LOG_FIRST = "the undo log is synced before the write"
     DATA_FIRST = "the data is synced before the sync mark"
     LOG_LAST = "the undo log stays until the other bricks have the sync mark"
+    WITNESS = "a sync that one of its targets lacks is rolled back"
+    CONFIRM = "a sync that a target has missed is repeated without that target before the reply"
+    FAIL_FIRST = "a rollback removes the sync mark before it changes the data"
 
 
 class Disk(NamedTuple):
@@ -37,6 +41,7 @@ class Disk(NamedTuple):
     version: int
     is_marked: bool
     has_log: bool
+    omits_first: bool = False  # the mark says that brick 0 was no target of the sync
 
 
 class Workload(NamedTuple):
@@ -50,6 +55,7 @@ class Step(NamedTuple):
     name: str
     disks: set[Disk]  # what a power loss during this step can leave on a brick
     is_acknowledged: bool = False
+    first_disks: set[Disk] | None = None  # the same for brick 0, if it has missed the sync
 
 
 @cache
@@ -105,20 +111,47 @@ def accept_fitting(workload: Workload, disks: tuple[Disk, ...], chunks: list[int
     return None
 
 
-def recover(workload: Workload, disks: tuple[Disk, ...], broken: Rule | None) -> Chunks | None:
-    """Returns the fragments after recovery, or None for EIO."""
-    chunks = [workload.contents[disk.data][brick] for brick, disk in enumerate(disks)]
-    if synced := rebuild(workload, {brick: chunks[brick] for brick, disk in enumerate(disks) if disk.is_marked}):
+def recover(workload: Workload, disks: dict[int, Disk], broken: Rule | None) -> Chunks | None:
+    """Returns the fragments after recovery by the bricks that have returned, or None for EIO."""
+    chunks = {brick: workload.contents[disk.data][brick] for brick, disk in disks.items()}
+    marked = {brick for brick, disk in disks.items() if disk.is_marked}
+    if synced := rebuild(workload, {brick: chunks[brick] for brick in marked}):
         return synced
-    if broken is Rule.NO_FIT and not workload.is_overwrite and (fitting := accept_fitting(workload, disks, chunks)):
-        return fitting
+    if broken is Rule.NO_FIT and not workload.is_overwrite and len(disks) == workload.bricks:
+        if fitting := accept_fitting(workload, tuple(disks.values()), list(chunks.values())):
+            return fitting
+    witnesses = set(disks) - marked - ({0} if any(disks[brick].omits_first for brick in marked) else set())
+    may_be_on_quorum = len(marked) + workload.bricks - len(disks) >= workload.needed
+    if may_be_on_quorum and (not witnesses or broken is Rule.WITNESS):
+        return None
     rolled_back = {}
-    for brick, disk in enumerate(disks):
+    for brick, disk in disks.items():
         if disk.has_log or not workload.is_overwrite:
             rolled_back[brick] = workload.contents[0][brick]
         elif not disk.is_marked:  # without a log, the brick concludes that nothing was overwritten
             rolled_back[brick] = chunks[brick]
     return rebuild(workload, rolled_back)
+
+
+def during_rollback(disk: Disk, broken: Rule | None) -> set[Disk]:
+    """Returns what a second power loss can leave on a brick that is rolling back."""
+    begun = disk if broken is Rule.FAIL_FIRST else disk._replace(is_marked=False)
+    return {disk, begun, begun._replace(data=0), Disk(0, 0, False, False)}
+
+
+def outcomes(workload: Workload, disks: tuple[Disk, ...], broken: Rule | None) -> Iterator[dict[int, Disk]]:
+    """Yields the disks that a recovery can find, after one power loss or two."""
+    everyone = range(workload.bricks)
+    # With six bricks, the last two stand for any that stay away, and the power fails once.
+    choices = [everyone, *(combinations(everyone, 2) if workload.bricks == 3 else [range(workload.needed)])]
+    for returned in choices:
+        found = {brick: disks[brick] for brick in returned}
+        yield found
+        if workload.bricks > 3 or recover(workload, found, broken) != workload.contents[0]:
+            continue
+        states = [during_rollback(disk, broken) if brick in found else {disk} for brick, disk in enumerate(disks)]
+        for later, returned_again in product(product(*states), choices):
+            yield {brick: later[brick] for brick in returned_again}
 
 
 def steps(is_overwrite: bool, broken: Rule | None) -> Iterator[Step]:
@@ -134,6 +167,9 @@ def steps(is_overwrite: bool, broken: Rule | None) -> Iterator[Step]:
     # One request syncs and marks a fragment, so other bricks may not have begun.
     yield Step("the sync", marked | unmarked(WRITES, is_overwrite))
     yield Step("the removal of the log", {Disk(WRITES, WRITES, True, log) for log in (is_overwrite, False)}, True)
+    repeated = {disk._replace(omits_first=broken is not Rule.CONFIRM) for disk in marked}
+    yield Step("the repeated sync", marked | repeated, False, unmarked(WRITES, is_overwrite))
+    yield Step("the reply to the repeated sync", repeated, True, unmarked(WRITES, is_overwrite))
 
 
 def workloads(broken: Rule | None) -> Iterator[Workload]:
@@ -157,12 +193,14 @@ def explore(broken: Rule | None) -> tuple[int, str | None]:
             # With six bricks, version 0 stands for all versions but the newest.
             newest = max(disk.version for disk in step.disks)
             possible = sorted(disk for disk in step.disks if workload.bricks == 3 or disk.version in (0, newest))
-            for disks in product(possible, repeat=workload.bricks):
-                states += 1
-                result = recover(workload, disks, broken)
-                if result not in allowed:
-                    outcome = f"{'garbage' if result else 'EIO'} after a power loss during {step.name}"
-                    return states, "\n    ".join(map(str, (outcome, workload, *disks)))
+            for disks in product(sorted(step.first_disks or possible), *[possible] * (workload.bricks - 1)):
+                for found in outcomes(workload, disks, broken):
+                    states += 1
+                    result = recover(workload, found, broken)
+                    may_fail = step.first_disks and len(set(found) - {0}) < workload.needed
+                    if result not in allowed and (result or not may_fail):
+                        outcome = f"{'wrong data' if result else 'EIO'} after a power loss during {step.name}"
+                        return states, "\n    ".join(map(str, (outcome, workload, *found.items())))
     return states, None
 
 
