@@ -22,6 +22,13 @@ struct SyncPoint {
   static std::optional<SyncPoint> decode(std::optional<std::string_view> bytes);
 };
 
+/// When a fragment was last written, in the WriteEpochs of its brick.
+struct WriteStamp {
+  std::uint64_t generation = 0, epoch = 0;
+  bool has_earlier_writes = false;  ///< Some writes after the base belong to an earlier epoch.
+  friend bool operator==(const WriteStamp&, const WriteStamp&) = default;
+};
+
 /// The value of disperse_keys::sync_mark. A fragment without it has no unsynced writes.
 struct SyncMark {
   std::optional<SyncPoint> base;    ///< The brick can roll the fragment back to this state.
@@ -29,10 +36,17 @@ struct SyncMark {
   bool has_failed = false;          ///< The fragment may differ from what its version says.
   bool is_unreadable = false;       ///< A read failed; the other parts are still right.
   bool is_rolled_back = false;      ///< `synced` is the content of `base` under a new version.
+  std::optional<WriteStamp> stamp = {};
+  /// The bricks that took no part in the last write or sync; see disperse_keys::left_behind.
+  std::optional<std::uint64_t> left_behind = {};
+
+  // Release 0.4.0 and earlier store these instead of a stamp. A mark with neither says that the
+  // fragment is on the disk.
   /// The brick's recovery_keys::token at the first write after `base`; 0 if it was verified.
   std::uint64_t token = 0;
   /// By the brick's clock, all writes after `base` lie between these times.
   std::uint64_t first_write_s = 0, last_write_s = 0;
+  friend bool operator==(const SyncMark&, const SyncMark&) = default;
 
   /// Numbers have variable length, so that the xattr of a new file fits in its inode.
   std::string encode() const;
@@ -47,7 +61,9 @@ enum Flag : std::uint8_t {
   is_synced = 2,
   has_failed = 4,
   is_unreadable = 8,
-  is_rolled_back = 16
+  is_rolled_back = 16,
+  has_stamp = 32,
+  has_left_behind = 64
 };
 
 inline void put(std::string& out, std::uint64_t number) {
@@ -91,11 +107,16 @@ inline std::string SyncMark::encode() const {
   format::put(
       out, flag(base.has_value(), format::has_base) | flag(synced.has_value(), format::is_synced) |
                flag(has_failed, format::has_failed) | flag(is_unreadable, format::is_unreadable) |
-               flag(is_rolled_back && synced, format::is_rolled_back));
-  for (const std::uint64_t number : {token, first_write_s, last_write_s - first_write_s})
-    format::put(out, number);
+               flag(is_rolled_back && synced, format::is_rolled_back) |
+               flag(stamp.has_value(), format::has_stamp) |
+               flag(left_behind.has_value(), format::has_left_behind));
+  // Earlier releases take a stamp for times long ago, and ignore what follows the sync points.
+  format::put(out, stamp ? stamp->generation : token);
+  format::put(out, stamp ? stamp->epoch : first_write_s);
+  format::put(out, stamp ? std::uint64_t{stamp->has_earlier_writes} : last_write_s - first_write_s);
   if (base) out += base->encode();
   if (synced) out += synced->encode();
+  if (left_behind) format::put(out, *left_behind);
   return out;
 }
 
@@ -107,8 +128,13 @@ inline SyncMark SyncMark::decode(std::string_view bytes) {
       format::take(bytes, flags) && format::take(bytes, mark.token) &&
       format::take(bytes, mark.first_write_s) && format::take(bytes, mark.last_write_s) &&
       ((flags & format::has_base) == 0 || format::take(bytes, mark.base.emplace())) &&
-      ((flags & format::is_synced) == 0 || format::take(bytes, mark.synced.emplace()));
+      ((flags & format::is_synced) == 0 || format::take(bytes, mark.synced.emplace())) &&
+      ((flags & format::has_left_behind) == 0 || format::take(bytes, mark.left_behind.emplace()));
   if (!is_valid) return {.base = {}, .synced = {}, .has_failed = true};
+  if ((flags & format::has_stamp) != 0) {
+    mark.stamp = WriteStamp{mark.token, mark.first_write_s, mark.last_write_s != 0};
+    mark.token = mark.first_write_s = mark.last_write_s = 0;
+  }
   mark.last_write_s += mark.first_write_s;
   mark.has_failed = (flags & format::has_failed) != 0;
   mark.is_unreadable = (flags & format::is_unreadable) != 0;

@@ -2,7 +2,10 @@
 // docs/internals/on-disk-format.md.
 #pragma once
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/xattr.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +15,7 @@
 #include <string_view>
 
 #include "core/files.h"
+#include "protocol/recovery/write_epochs.h"
 
 namespace ashlar {
 
@@ -19,6 +23,8 @@ namespace ashlar {
 struct RecoveryRecord {
   /// In the brick's index directory.
   static constexpr const char* file_name = "recovery";
+  /// On that file, and in place of its content while the content cannot be written.
+  static constexpr const char* xattr_name = "trusted.ashlar.recovery";
   static constexpr std::size_t file_bytes = disk_sector_bytes;
   static constexpr int format_version = 1;
 
@@ -39,6 +45,7 @@ struct RecoveryRecord {
   /// The brick's clock has jumped or differs from another node's, so times do not show what has
   /// changed since a checkpoint. Earlier releases drop this too.
   bool is_clock_suspect = false;
+  WriteEpochs epochs = {};  ///< Releases before 0.5.0 drop these.
 
   /// Whether the process, which has ended, may have left changes that never reached the disk. One
   /// that was merely killed leaves its changes in the page cache of the same mount.
@@ -51,9 +58,9 @@ struct RecoveryRecord {
         "version {}\ncheckpoint {}\nunverified {:d}\ntoken {}\nstopped {:d}\nmount {}\n",
         format_version, checkpoint_s, is_unverified, token, is_stopped,
         mount.empty() ? "-" : mount);
-    if (compared != 0 || seconds_left != 0 || is_clock_suspect)
-      text += fmt::format("compared {}\nleft {}\n", compared, seconds_left);
-    if (is_clock_suspect) text += "suspect-clock 1\n";
+    text += fmt::format("compared {}\nleft {}\nsuspect-clock {:d}\n", compared, seconds_left,
+                        is_clock_suspect);
+    if (epochs.generation != 0) text += fmt::format("epochs {}\n", epochs.encode());
     text.resize(file_bytes - 1, ' ');
     return text + '\n';
   }
@@ -74,16 +81,52 @@ struct RecoveryRecord {
     if (!field("compared", record.compared) || !field("left", record.seconds_left))
       record.seconds_left = record.compared = 0;
     if (!field("suspect-clock", record.is_clock_suspect)) record.is_clock_suspect = false;
+    if (std::string key; words >> key && key == "epochs") {
+      const std::optional<WriteEpochs> epochs = WriteEpochs::decode(words);
+      if (!epochs) return std::nullopt;
+      record.epochs = *epochs;
+    }
     return is_valid ? std::optional(record) : std::nullopt;
   }
 };
+
+/// Returns the text of the record in the file at `path`, relative to `directory`. Blocks.
+inline Result<std::string> read_recovery_text(int directory, const char* path) {
+  const Descriptor file(::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+  if (!file) return fail(last_errno());
+  std::string text(RecoveryRecord::file_bytes, ' ');
+  if (::fgetxattr(file.get(), RecoveryRecord::xattr_name, text.data(), text.size()) >= 0)
+    return text;
+  if (errno != ENODATA && errno != EOPNOTSUPP) return fail(last_errno());
+  return read_sector(path, directory);
+}
+
+/// Overwrites the record in place, which needs no free space on XFS and ext4. A full btrfs refuses
+/// that, but usually still has room for an xattr. Blocks.
+inline Errno write_recovery_record(int directory, const char* path, const RecoveryRecord& record,
+                                   SyncPolicy policy) {
+  const std::string text = record.encode();
+  const Errno written = overwrite_sector(path, text, policy, directory);
+  if (written != Errno::ok && written != Errno::nospc && written != Errno::dquot) return written;
+  const Descriptor file(::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+  if (!file) return written == Errno::ok ? last_errno() : written;
+  if (written != Errno::ok) {
+    if (::fsetxattr(file.get(), RecoveryRecord::xattr_name, text.data(), text.size(), 0) != 0)
+      return written;
+  } else if (::fgetxattr(file.get(), RecoveryRecord::xattr_name, nullptr, 0) < 0) {
+    return errno == ENODATA || errno == EOPNOTSUPP ? Errno::ok : last_errno();
+  } else if (::fremovexattr(file.get(), RecoveryRecord::xattr_name) != 0) {
+    return last_errno();
+  }
+  return policy == SyncPolicy::none || ::fsync(file.get()) == 0 ? Errno::ok : last_errno();
+}
 
 /// Reads the file at `path`, relative to `directory`. Returns nothing if it is absent. One that
 /// cannot be read or parsed gives an unverified record with the checkpoint 0, so that everything is
 /// compared. Blocks.
 inline std::optional<RecoveryRecord> read_recovery_record(int directory, const char* path) {
   const RecoveryRecord damaged{.is_unverified = true};
-  const Result<std::string> text = read_sector(path, directory);
+  const Result<std::string> text = read_recovery_text(directory, path);
   if (!text) return text.error() == Errno::noent ? std::nullopt : std::optional(damaged);
   return RecoveryRecord::decode(*text).value_or(damaged);
 }

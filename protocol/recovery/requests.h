@@ -24,6 +24,10 @@ inline constexpr std::uint32_t trim_recent_ipc = 0x41524503;
 /// In that request: the daemon's time in seconds since 1970, against which a brick checks its own.
 inline constexpr KeyName daemon_time{"ashlar.daemon-time"};
 
+/// From features/index to storage/posix: `since` has the encoded WriteEpochs, `checkpoint` is
+/// present if the recovery record is stored, and `token` if the brick is unverified.
+inline constexpr std::uint32_t set_epochs_ipc = 0x41524510;
+
 /// Beside `checkpoint`, whose value must then be the brick's token: the cursor before which all
 /// objects are compared, and the estimated time for the rest. The brick stores both, and returns
 /// the first beside `token`.

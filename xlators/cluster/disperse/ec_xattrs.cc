@@ -91,7 +91,7 @@ void drop_internal_keys(Dict& dict) {
   drop_own_xattrs(dict);
   for (const KeyName key :
        {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,
-        recovery_keys::unverified_since, recovery_keys::token})
+        recovery_keys::unverified_since, recovery_keys::token, keys::last_targets})
     dict.erase(key);
 }
 

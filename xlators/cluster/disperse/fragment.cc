@@ -6,15 +6,39 @@
 #include "protocol/recovery_keys.h"
 
 namespace ashlar::disperse {
+namespace {
+
+std::uint64_t number_in(const Dict& xdata, KeyName key) {
+  return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
+}
+
+/// A brick of release 0.4.0 or earlier counts no epochs, and reports only times.
+WriteState write_state_on_older_brick(const SyncMark& mark, const Dict& xdata) {
+  constexpr std::uint64_t fresh_s = 30, written_back_s = 300;
+  const auto since_s = recovery_keys::unverified_in(xdata);
+  if (since_s && mark.token != number_in(xdata, recovery_keys::token))
+    return write_state_by_times(mark, {.since_s = static_cast<std::uint64_t>(*since_s)});
+  const std::uint64_t now_s = number_in(xdata, disperse_keys::brick_time);
+  if (!since_s && now_s < mark.first_write_s + fresh_s) return WriteState::fresh;
+  return !since_s && now_s >= mark.last_write_s + written_back_s ? WriteState::checkpointed
+                                                                 : WriteState::cached;
+}
+
+WriteState write_state_in(const Dict& xdata, const SyncMark& mark) {
+  if (!xdata.contains(disperse_keys::write_state)) return write_state_on_older_brick(mark, xdata);
+  const std::uint64_t number = number_in(xdata, disperse_keys::write_state);
+  return number <= std::to_underlying(WriteState::lost) ? static_cast<WriteState>(number)
+                                                        : WriteState::unknown;
+}
+
+}  // namespace
 
 Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
-  const auto number = [&](KeyName key) {
-    return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
-  };
   Fragment fragment;
   fragment.is_unverified = recovery_keys::unverified_in(xdata).has_value();
+  fragment.has_unknown_losses = xdata.contains(disperse_keys::unknown_losses);
   if (!xdata.contains(disperse_keys::fragment_length)) return fragment;
-  const std::uint64_t length = number(disperse_keys::fragment_length);
+  const std::uint64_t length = number_in(xdata, disperse_keys::fragment_length);
   fragment.length = length;
   fragment.is_short = length < claimed.length;
   fragment.is_long = length > claimed.length;
@@ -26,6 +50,12 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
   fragment.is_unreadable = mark.is_unreadable;
   fragment.has_undo_log = logged.has_value();
   fragment.base = mark.base;
+  const std::optional<SyncPoint>& last_sync =
+      mark.synced && !mark.is_rolled_back ? mark.synced : mark.base;
+  fragment.last_synced_version = last_sync.value_or(claimed).version;
+  if (mark.left_behind)
+    fragment.left_behind =
+        cluster::ChildSet::from_bits(static_cast<std::uint32_t>(*mark.left_behind));
   if (logged && logged == mark.synced) {
     // The log has reached the disk and the new mark has not. The write itself may have.
     fragment.base = logged;
@@ -35,21 +65,15 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
     fragment.durable = mark.synced->size == claimed.size ? *mark.synced : claimed;
     fragment.is_rolled_back = mark.is_rolled_back && mark.synced == claimed;
   } else {
-    const std::uint64_t now_s = number(disperse_keys::brick_time);
-    fragment.first_write_age_s = now_s - std::min(now_s, mark.first_write_s);
-    fragment.last_write_age_s = now_s - std::min(now_s, mark.last_write_s);
-    // After a power loss, the test below must agree, even if the clock has gone back a little.
-    constexpr std::uint64_t clock_margin_s = 60;
+    const WriteState state = with_undo_log(write_state_in(xdata, mark), mark, logged);
+    fragment.writes = state;
     fragment.is_checkpointed =
-        mark.last_write_s + clock_margin_s < number(disperse_keys::checkpointed_at);
-    const bool has_overwrites = logged && logged == mark.base;
-    if (fragment.is_unverified && mark.token != number(recovery_keys::token)) {
-      // An overwrite may have reached the disk without the time in the mark.
-      fragment.is_suspect =
-          claimed.size > 0 &&
-          (has_overwrites || mark.last_write_s >= number(recovery_keys::unverified_since));
-      if (!fragment.is_suspect) fragment.durable = claimed;
-    }
+        is_on_disk(state) && number_in(xdata, disperse_keys::checkpointed_at) != 0;
+    // Where the brick has no record, only the fragment's length can prove a loss.
+    const bool is_lost =
+        state == WriteState::lost || (state == WriteState::unknown && fragment.is_short);
+    fragment.is_suspect = is_lost && claimed.size > 0;
+    if (fragment.is_unverified && !is_in_cache(state)) fragment.durable = claimed;
   }
   if (!fragment.is_sound()) fragment.durable.reset();
   if (fragment.base && length < fragment.base->length) fragment.base.reset();

@@ -43,6 +43,15 @@ bool is_busy(const Answers<Lookup>& answers) {
   return false;
 }
 
+/// Whether some bricks may lack a change that the others can still roll back. Taking the lock makes
+/// that change final.
+bool has_change_in_doubt(const Group& group, const Answers<Lookup>& answers, ChildSet up_to_date) {
+  if (up_to_date == group.all()) return false;
+  for (const std::size_t child : up_to_date)
+    if ((*answers[child])->xdata.contains(keys::last_targets)) return true;
+  return false;
+}
+
 /// Whether the bricks found the name, but its object was removed before the lookup finished.
 bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
                const Result<Lookup::Reply>& reply) {
@@ -110,6 +119,7 @@ Lookup Disperse::request_of(const Lookup& op) const {
   EcXattrs::request(request.xdata);
   recovery_keys::request(request.xdata);
   request.xdata.set_int(ashlar::keys::mdata, 1);
+  request.xdata.set_int(keys::last_targets, 1);
   return request;
 }
 
@@ -167,7 +177,8 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
   if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||
-           (!is_busy(answers) && group_.is_enough(known.up_to_date - group_.unverified())))
+           (!is_busy(answers) && !has_change_in_doubt(group_, answers, known.up_to_date) &&
+            group_.is_enough(known.up_to_date - group_.unverified())))
     known.size = xattrs[known.up_to_date.front()].size;
   return known;
 }

@@ -20,7 +20,7 @@ disperse_sources = files(
   'heal/commands.cc', 'heal/data.cc', 'heal/sparse_write.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
   'heal/small_file.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
-  'copy_range.cc',
+  'copy_range.cc', 'transaction/align_versions.cc',
 )
 disperse_lib = static_library('disperse', disperse_sources, 'module.cc',
   link_with: [cluster_common_lib, disperse_codec_lib],

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "protocol/disperse/left_behind.h"
 #include "protocol/sync_mark.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"
 
@@ -32,6 +33,7 @@ Answers<Put> encode_and_put(Group& group, ChildSet targets, Call& call, const Pu
   request.xdata.set_bytes(keys::version, encode(version));
   request.xdata.set_bytes(keys::size, encode(size));
   request.xdata.set_bytes(keys::write_base, SyncPoint{.version = first_version.data}.encode());
+  request.xdata.set_uint(keys::left_behind, (group.all() - targets).bits());
   return group.wind_each<Put>(targets, call, [&](std::size_t child) {
     Put part = request;
     part.data = Payload(fragments[child]);

@@ -10,6 +10,7 @@
 #include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/append_keys.h"
+#include "protocol/disperse/left_behind.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
@@ -212,6 +213,7 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
     op.xdata.set_uint(keys::write_step, step);
     op.xdata.set_uint(keys::write_size, size);
     op.xdata.set_uint(keys::write_targets, members.bits());
+    op.xdata.set_uint(keys::left_behind, (group_.all() - members).bits());
   }
   Call sender = call;
   if (ranges.size() > 1) {
@@ -236,6 +238,8 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   });
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, size, step);
+  if (reply && is_atomic && held.members() != members)
+    if (Result<Void> kept = held.keep_last_change(); !kept) reply = std::unexpected(kept.error());
   if (is_atomic) one_step.unlock();
   if (!reply) held.exclude_torn(with_torn_fragment(answers), reply.error());
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);

@@ -587,16 +587,13 @@ Result<Getxattr::Reply> Index::fop(Call& call, Getxattr& op) {
   return reply;
 }
 
-/// storage/posix records the token with a fragment, to tell writes after a loss from those before.
 Result<Write::Reply> Index::fop(Call& call, Write& op) {
-  if (recovery_.unverified_since() && op.xdata.contains(disperse_keys::write_step))
-    op.xdata.set_int(recovery_keys::token, recovery_.token());
+  recovery_.store_if_due();
   return next(call, op);
 }
 
 Result<Put::Reply> Index::fop(Call& call, Put& op) {
-  if (recovery_.unverified_since() && op.xdata.contains(disperse_keys::write_base))
-    op.xdata.set_int(recovery_keys::token, recovery_.token());
+  recovery_.store_if_due();
   return next(call, op);
 }
 

@@ -153,7 +153,7 @@ class Index final : public Xlator {
     std::optional<std::int64_t> since = recovery_.unverified_since();
     Result<typename F::Reply> reply = send();
     if (!since) since = recovery_.unverified_since();
-    if (reply && !since && reply->xdata.contains(disperse_keys::checkpointed_at))
+    if (reply && reply->xdata.contains(disperse_keys::checkpointed_at))
       reply->xdata.set_int(disperse_keys::checkpointed_at, recovery_.stored_checkpoint_s());
     if (!is_asked || !since) return reply;
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;

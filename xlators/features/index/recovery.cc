@@ -2,7 +2,9 @@
 // it.
 #include "recovery.h"
 
+#include "core/invariant.h"
 #include "core/mount_identity.h"
+#include "core/reached.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
 
@@ -36,7 +38,8 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
   record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
   has_synced_ = last && is_complete;
-  const bool has_crashed = last && last->has_lost_cache(record_.mount);
+  const bool has_crashed = last && has_lost_cache(*last);
+  continue_epochs(last, has_crashed);
   if (has_crashed)
     log_.warning(
         "the brick did not stop cleanly and its file system has been mounted again: changes that "
@@ -54,19 +57,50 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   known_clock_offset_s_ = clock_offset_s();
   clock_suspected_at_ = lane_.now();
   if (has_crashed) become_unverified();
-  // A record that still says "stopped" would hide the next power loss.
-  if (store() != Errno::ok && last && last->is_stopped)
-    if (const Errno emptied = offload([&] { return file_.invalidate(); }); emptied != Errno::ok)
-      log_.error(
-          "cannot empty {}/recovery: {}; if the host loses power before the file system is "
-          "writable again, run \"gluster volume heal VOLNAME full\"",
-          settings_.directory, describe(emptied));
+  store();
   is_started_ = true;
   nursery.spawn([this] {
     while (this_fiber::sleep_for(settings_.checkpoint_interval) != Wake::canceled)
       if (!record_.is_stopped) (void)checkpoint();  // logs its error
   });
   return Void{};
+}
+
+/// Epochs do not cover what a killed process of an earlier release has left in the cache, so this
+/// syncs it. Suspends.
+bool Recovery::has_lost_cache(const RecoveryRecord& last) {
+  if (last.has_lost_cache(record_.mount)) return true;
+  if (last.is_stopped || last.epochs.generation != 0) return false;
+  return offload([&] { return file_.sync_file_system(); }) != Errno::ok;
+}
+
+void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed) {
+  WriteEpochs& epochs = record_.epochs;
+  if (last && last->epochs.generation != 0) {
+    epochs = last->epochs;
+    epochs.skip_used();
+    if (has_crashed && last->is_unverified) reached("recovery: an unverified brick loses power");
+    if (has_crashed) epochs.lose_unsynced();
+    if (last->is_stopped) epochs.first_unsynced = epochs.current;
+    return;
+  }
+  epochs.generation = 1 + lane_.random() % WriteEpochs::generation_max;
+  if (!last || (!has_crashed && !last->is_unverified)) return;
+  // The record is that of an earlier release, or it is unreadable and has the checkpoint 0.
+  epochs.first_known = epochs.current;
+  epochs.timed_loss = {.since_s = static_cast<std::uint64_t>(last->checkpoint_s),
+                       .token = has_crashed ? 0 : static_cast<std::uint64_t>(last->token)};
+}
+
+/// Returns when the writes of the earlier epochs have ended. Suspends.
+void Recovery::announce_epochs() {
+  Ipc op{.op = recovery_keys::set_epochs_ipc};
+  op.xdata.set_text(recovery_keys::since, record_.epochs.encode());
+  if (is_stored_) op.xdata.set_int(recovery_keys::checkpoint, 1);
+  if (record_.is_unverified) op.xdata.set_int(recovery_keys::token, record_.token);
+  const Shield shield;
+  const Result<Ipc::Reply> told = settings_.ask_storage(op);
+  invariant(told || told.error() == Errno::nosys, "the brick's storage knows the current epoch");
 }
 
 void Recovery::stop() {
@@ -104,10 +138,13 @@ Result<Void> Recovery::sync() {
   if (const auto begun = settings_.ask_storage(begin); !begun && begun.error() != Errno::nosys)
     log_.warning("cannot announce the checkpoint to the brick's storage: {}",
                  describe(begun.error()));
+  ++record_.epochs.current;
+  announce_epochs();
   const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
     has_synced_ = true;
+    record_.epochs.first_unsynced = record_.epochs.current;
     if (!record_.is_unverified) record_.checkpoint_s = began_s;
     return Void{};
   }
@@ -117,6 +154,9 @@ Result<Void> Recovery::sync() {
       "bricks",
       settings_.directory, describe(synced));
   become_unverified();
+  ++record_.epochs.current;  // the failure may also concern a write during the sync
+  record_.epochs.lose_unsynced();
+  announce_epochs();
   return fail(synced, {}, "cannot sync the brick's file system");
 }
 
@@ -124,10 +164,37 @@ Errno Recovery::store() {
   const RecoveryRecord record = record_;
   const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
   stored_checkpoint_s_ = stored == Errno::ok ? record.checkpoint_s : 0;
-  if (stored != Errno::ok)
-    log_.warning("cannot write {}/recovery: {}; the brick retries at its next checkpoint",
-                 settings_.directory, describe(stored));
+  if (std::exchange(is_stored_, stored == Errno::ok) && !is_stored_)
+    log_.warning(
+        "cannot write {}/recovery: {}; the brick refuses writes to dispersed files until it "
+        "succeeds, so free some space or check the disk",
+        settings_.directory, describe(stored));
+  announce_epochs();
+  if (is_stored_)
+    is_discarded_ = false;
+  else
+    discard_outdated_record();
   return stored;
+}
+
+void Recovery::store_if_due() {
+  if (is_stored_) return;
+  const std::lock_guard turn(mutex_);
+  if (!is_stored_) store();
+}
+
+/// A record that still says "stopped" would hide the next power loss, and any other would make
+/// synced fragments suspect. Once no fragment has unsynced writes, it is safer to have no record,
+/// unless the record is the only trace of a loss. Suspends.
+void Recovery::discard_outdated_record() {
+  if (is_discarded_ || record_.epochs.has_known_loss() || !sync()) return;
+  reached("recovery: a record that cannot be written is emptied");
+  is_discarded_ = true;
+  if (const Errno emptied = offload([&] { return file_.invalidate(); }); emptied != Errno::ok)
+    log_.error(
+        "cannot empty {}/recovery: {}; if the host loses power before the file system is "
+        "writable again, run \"gluster volume heal VOLNAME full\"",
+        settings_.directory, describe(emptied));
 }
 
 // --- The clock -----------------------------------------------------------------------------------
@@ -251,6 +318,7 @@ Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   if (xattrs.get_int(recovery_keys::verified) != record_.token)
     return fail(Errno::again, {}, "the brick may have lost more since the comparison began");
   record_.is_unverified = false;
+  record_.epochs.forget_losses();  // the daemon has marked the suspect fragments as failed
   record_.seconds_left = record_.compared = 0;
   Result<Void> synced = sync();
   store();

@@ -17,6 +17,9 @@ namespace ashlar {
 /// unverified when such a sync reports a write-back error, and when it starts on a new mount of the
 /// file system without having stopped cleanly. It stays so, across restarts, until the self-heal
 /// daemon has dealt with everything that changed after the checkpoint.
+///
+/// That time only selects the objects to compare. Whether a fragment of a dispersed file has lost
+/// writes follows from the WriteEpochs, which the brick goes on counting while it is unverified.
 class Recovery {
  public:
   struct Settings {
@@ -35,6 +38,10 @@ class Recovery {
   Result<Void> start(Settings settings, Nursery& nursery);
   /// Syncs and records a clean stop. No fop may change the brick afterwards. Suspends.
   void stop();
+
+  /// Tries again to store the record if the last attempt has failed, because storage/posix refuses
+  /// writes to fragments until then. May suspend.
+  void store_if_due();
 
   bool is_started() const { return is_started_; }
   /// The time of the last checkpoint while the brick is unverified.
@@ -59,6 +66,10 @@ class Recovery {
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
   Result<Void> checkpoint(const Dict& command = {});
+  bool has_lost_cache(const RecoveryRecord& last);
+  void continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed);
+  void announce_epochs();
+  void discard_outdated_record();
   void become_unverified();
   std::int64_t clock_offset_s() const;
   void check_clock();
@@ -75,6 +86,7 @@ class Recovery {
   RecoveryRecord record_;
   Mutex mutex_;  ///< Orders syncs and updates of the record.
   bool is_started_ = false, has_synced_ = false;
+  bool is_stored_ = true, is_discarded_ = false;  ///< The state of the record on the disk.
   std::int64_t stored_checkpoint_s_ = 0;
   std::int64_t known_clock_offset_s_ = 0;  ///< As of the start, or of the last jump.
   Nanos clock_suspected_at_{0};

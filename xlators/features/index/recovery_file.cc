@@ -12,14 +12,16 @@ Errno RecoveryFile::open(const std::string& directory) {
 }
 
 Errno RecoveryFile::write(const RecoveryRecord& record) const {
-  return overwrite_sector(RecoveryRecord::file_name, record.encode(), SyncPolicy::contents_and_name,
-                          directory_.get());
+  return write_recovery_record(directory_.get(), RecoveryRecord::file_name, record,
+                               SyncPolicy::contents_and_name);
 }
 
 Errno RecoveryFile::invalidate() const {
   const Descriptor file(::openat(directory_.get(), RecoveryRecord::file_name,
                                  O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
-  return file && ::fsync(file.get()) == 0 ? Errno::ok : last_errno();
+  if (!file || (::fremovexattr(file.get(), RecoveryRecord::xattr_name) != 0 && errno != ENODATA))
+    return last_errno();
+  return ::fsync(file.get()) == 0 ? Errno::ok : last_errno();
 }
 
 Errno RecoveryFile::sync_file_system() const {

@@ -22,7 +22,8 @@ class RecoveryFile {
   }
   /// Returns when the record is on the disk.
   Errno write(const RecoveryRecord& record) const;
-  /// Empties the file, which works on a full file system too.
+  /// Empties the file, which works on a full file system too. The next start then has all objects
+  /// compared, but suspects no fragment.
   Errno invalidate() const;
   Errno sync_file_system() const;
 

@@ -45,7 +45,7 @@ bool is_synchronous(const F& op) {
 /// Whether an xattrop changes a fragment even if all its operands are zero.
 bool changes_fragment_state(const Dict& xdata) {
   return has_sync_request(xdata) || xdata.contains(disperse_keys::rebuilt) ||
-         xdata.contains(disperse_keys::writes_committed);
+         xdata.contains(disperse_keys::writes_committed) || left_behind_in(xdata);
 }
 
 /// Whether the write leaves its fragment with a durable undo log, by which recovery finds the file.
@@ -104,6 +104,17 @@ bool changes_content(const F& op) {
     return op.dict.contains(disperse_keys::undo_last_write);
   else
     return changed_range(op).has_value();
+}
+
+/// Whether the fop may stamp a fragment with the current write epoch.
+template <class F>
+bool stamps_fragment(const F& op) {
+  if constexpr (std::same_as<F, Write>)
+    return op.xdata.contains(disperse_keys::write_step);
+  else if constexpr (std::same_as<F, Put>)
+    return op.xdata.contains(disperse_keys::write_base);
+  else
+    return AnyOf<F, Setxattr, Fsetxattr> && changes_content(op);
 }
 
 template <class F>
@@ -269,6 +280,8 @@ Result<typename F::Reply> Posix::serve_change(Call& call, F& op) {
 template <class F>
 Result<typename F::Reply> Posix::serve_recorded(Call& call, F& op) {
   TRY_VOID(record_recent(call, op, true));
+  std::optional<Gate::Pass> stamping;
+  if (stamps_fragment(op)) stamping.emplace(*stamped_changes_);
   Result<typename F::Reply> reply = serve_beside_capture(call, op);
   if constexpr (std::same_as<F, Put>) {
     if (reply) changed_files_.add(reply->stat.gfid);

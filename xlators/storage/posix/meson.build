@@ -16,11 +16,11 @@ posix_sources = files(
   'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc',
   'entry/sorted_directories.cc', 'backend/file_system.cc', 'fragments/undo_slots.cc',
   'recent/recent_index.cc', 'recent/listing.cc', 'backend/name_changes.cc', 'entry/held_files.cc',
-  'metadata/zero_counters.cc')
+  'metadata/zero_counters.cc', 'fragments/requests.cc', 'backend/file_copy.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',
-  'salvage/requests.cc', 'salvage/salvage.cc',
+  'salvage/requests.cc', 'salvage/rolled_back.cc', 'salvage/salvage.cc',
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: off_data_path)
 posix_lib = static_library('posix', posix_sources, link_with: posix_check_lib,
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: simulated)

@@ -401,6 +401,7 @@ class Posix final : public EveryFopXlator<Posix> {
   // recent/listing.cc
   /// Returns nothing if the request is not about the index of recent changes.
   std::optional<Result<Ipc::Reply>> serve_recent(const Ipc& op);
+  Result<Ipc::Reply> set_write_epochs(const Dict& xdata);  // fragments/requests.cc
   Result<Ipc::Reply> list_recent(const Dict& request);
   Result<std::vector<Gfid>> find_recent(std::int64_t since_s);
   Result<std::vector<Gfid>> expand_recent(std::span<const Gfid> gfids, std::int64_t since_s,
@@ -531,6 +532,8 @@ class Posix final : public EveryFopXlator<Posix> {
   Gate changes_;
   BusyNames busy_names_;
   ChangedFiles changed_files_;
+  /// The running changes that stamp a fragment, since the write epochs were last set.
+  std::unique_ptr<Gate> stamped_changes_ = std::make_unique<Gate>();
   RemovalLog removal_log_{lane().now()};
   SortedDirectories sorted_directories_{lane(), nursery_};
   std::shared_ptr<Capture> capture_;  ///< The latest one.

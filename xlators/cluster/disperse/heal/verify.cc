@@ -156,8 +156,9 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
   const Result<Comparison> compared = compare_fragments(group_, call, fd, members, offset, bytes);
   if (!compared && compared.error() == Errno::inval) {
     // Reading must fail rather than return what happens to be decoded.
-    group_.log().error("{}; restore the file from a backup", compared.error().detail);
-    TRY_VOID(held.mark_unrecoverable(members & group_.unverified()));
+    group_.log().error("{}; unless the file can be rolled back, restore it from a backup",
+                       compared.error().detail);
+    TRY_VOID(held.mark_inconsistent(members & group_.unverified()));
     return group_.raise(Errno::io, compared.error().detail);
   }
   if (!compared) {

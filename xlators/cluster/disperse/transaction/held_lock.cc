@@ -7,6 +7,7 @@
 #include "core/reached.h"
 #include "protocol/brick/late_mark.h"
 #include "protocol/compound_keys.h"
+#include "protocol/disperse/left_behind.h"
 #include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/change_outcome.h"
 
@@ -27,6 +28,8 @@ struct HeldLock::Replies {
   ChildSet answered, lacking, atomic_writers;
   /// The targets of each brick's last change; empty if it has no record.
   std::vector<ChildSet> last_targets;
+  /// The bricks whose last change was acknowledged only if it has reached all its targets.
+  ChildSet needing_all_targets = {};
 };
 
 HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const Call& caller)
@@ -34,7 +37,7 @@ HeldLock::HeldLock(Group& group, const InodePtr& inode, const FdPtr& fd, const C
       group_(group) {
   remember_fd(fd);
   lock_.width = XattropFlags::add64;
-  lock_.counter_xdata.set_int(keys::atomic_writes, 1);
+  lock_.counter_xdata.set_int(keys::atomic_writes, keys::reads_write_state);
   recovery_keys::request(lock_.counter_xdata);
 }
 
@@ -188,13 +191,16 @@ HeldLock::Replies HeldLock::read_answers(const Answers<Xattrop>& answers) {
     if (fragments_[child].is_unreadable) unreadable_.add(child);
     if (reply.xdata.get_int(keys::atomic_writes).value_or(0) != 0) seen.atomic_writers.add(child);
     if (reply.xdata.contains(write_ranges::supported)) group_.record_range_writer(child, sessions_);
-    if (const auto targets = reply.xdata.get_int(keys::last_targets))
-      seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(*targets));
+    const auto targets =
+        static_cast<std::uint64_t>(reply.xdata.get_int(keys::last_targets).value_or(0));
+    seen.last_targets[child] = ChildSet::from_bits(static_cast<std::uint32_t>(targets));
+    if ((targets & keys::needs_all_targets) != 0) seen.needing_all_targets.add(child);
     if (!seen.last_targets[child].empty()) with_undo_record_.add(child);
   }
   return seen;
 }
 
+/// May suspend.
 void HeldLock::admit(ChildSet members, const Replies& seen) {
   invariant(group_.is_enough(members) && (members & (damaged_ | healing_)).empty(),
             "a lock has enough members, none of which is damaged or being healed");
@@ -213,6 +219,13 @@ void HeldLock::admit(ChildSet members, const Replies& seen) {
   group_.record_atomic_writers(seen.atomic_writers, sessions_);
   find_base();
   detect_rollback();
+  ChildSet targets;
+  for (const std::size_t child : members& seen.needing_all_targets)
+    targets |= seen.last_targets[child];
+  // A reader must not see a change that is later rolled back. A write or a sync makes it final too.
+  if (!members.contains(targets) && !keep_last_change())
+    group_.log().info("<gfid:{}>: an interrupted change stays in doubt",
+                      lock_.inode->gfid().text());
 }
 
 /// Determines the members. `answers` came with the lock; the other bricks are asked now.
@@ -223,12 +236,10 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   fragments_.resize(group_.size());
   dirty_added_.data += dirty.data;
   // Each repair is tried once. Those that discard less come first.
-  const std::array<std::function<bool(const Replies&)>, 5> repairs = {
+  const std::array<std::function<bool(const Replies&)>, 3> repairs = {
       [this](const Replies& seen) { return roll_back_last_change(seen); },
       [this](const Replies& seen) { return roll_back(seen.lacking); },
-      [this](const Replies&) { return complete_attributes(); },
-      [this](const Replies&) { return align_versions(); },
-      [this](const Replies&) { return readmit_equal_attributes(); }};
+      [this](const Replies&) { return align_versions(); }};
   for (auto repair = repairs.begin();; ++repair) {
     const ChildSet silent = locked_ - succeeded(answers);
     Answers<Xattrop> others = xattrop(silent, counters, lock_.counter_xdata);
@@ -259,8 +270,22 @@ Result<Void> HeldLock::look(const Counters& dirty, Answers<Xattrop> answers) {
   }
 }
 
-/// Rolls back a change that a dead client left on too few bricks. The change stays if, counting the
-/// bricks that are down, it may have been acknowledged.
+/// Whether a target has never received the last change of the `newest` bricks, and no client has
+/// kept that change without it. This holds whatever the bricks that are down have.
+bool HeldLock::is_unacknowledged(ChildSet newest, const Replies& seen) const {
+  const ChildSet intact = sound() - unknown();
+  if (!seen.needing_all_targets.contains(newest) || !group_.is_enough(intact)) return false;
+  // An unverified brick may have received the change and lost it. But while a disk is dead, all
+  // bricks stay unverified after a power loss, and later writes must still be recoverable.
+  const bool follows_common_loss =
+      group_.unverified().contains(newest) && fragments_[newest.front()].has_cached_writes();
+  for (const std::size_t child : (seen.last_targets[newest.front()] & intact) - newest)
+    if (follows_common_loss || !fragments_[child].is_unverified) return true;
+  return false;
+}
+
+/// Rolls back a change that a dead client left on too few bricks. The change stays if it may have
+/// been acknowledged.
 bool HeldLock::roll_back_last_change(const Replies& seen) {
   const auto version = [&](std::size_t child) { return seen.xattrs[child]->version; };
   // The result would not be enough either, and could only be rolled back further.
@@ -278,7 +303,11 @@ bool HeldLock::roll_back_last_change(const Replies& seen) {
     // then show that it has failed.
     const ChildSet witnesses =
         left == intact ? seen.answered : left - unknown() - group_.unverified();
-    if (targets.empty() || group_.is_enough(newest | (targets - witnesses))) continue;
+    if (targets.empty()) continue;
+    if (group_.is_enough(newest | (targets - witnesses))) {
+      if (left != intact || !is_unacknowledged(newest, seen)) continue;
+      reached("disperse: a change is rolled back although bricks that are down may have it");
+    }
     group_.log().info("<gfid:{}>: rolling back a change that reached only {} of {} bricks",
                       lock_.inode->gfid().text(), newest.size(), targets.size());
     const Answers<Setxattr> answers = send_roll_back(newest, version(newest.front()));
@@ -314,6 +343,17 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
     sync_error_ = group_.relevant_error(answers);
   return group_.raise(
       Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
+}
+
+Result<Void> HeldLock::keep_last_change() {
+  reached("disperse: a change is kept although one of its targets may lack it");
+  const ChildSet targets = members();
+  Dict counters, xdata;
+  counters.set_bytes(keys::dirty, encode(Counters{}));
+  xdata.set_uint(keys::left_behind, (group_.all() - targets).bits());
+  // Any bricks that are enough for a rollback then include one that refuses it.
+  if (group_.is_enough(succeeded(xattrop(targets, counters, xdata)))) return Void{};
+  return group_.raise(Errno::notconn);
 }
 
 void HeldLock::exclude_torn(ChildSet children, const Error& error) {
@@ -403,6 +443,7 @@ Result<Void> HeldLock::bump_version(ChangeType type) {
   if (!dirty.is_zero()) counters.set_bytes(keys::dirty, encode(dirty));
   const ChildSet targets = members();
   xdata.set_uint(keys::write_targets, targets.bits());
+  xdata.set_uint(keys::left_behind, (group_.all() - targets).bits());
   leaves_records_ = true;
   // Bricks that are being healed receive data, but no changes of attributes.
   const ChildSet counting = type == ChangeType::data ? targets | healing() : targets;
@@ -514,6 +555,7 @@ Result<Void> HeldLock::end_healed(const Counters& kinds) {
   const ChildSet targets = locked();
   Dict xdata;
   if (std::exchange(leaves_records_, false)) xdata.set_int(keys::writes_committed, 1);
+  xdata.set_uint(keys::left_behind, 0);
   has_undo_log_ = false;  // end() runs without the lock
   const Answers<Xattrop> answers = group_.ask_all<Xattrop>(targets, [&](std::size_t child) {
     const Counters& had = seen_[child].dirty;

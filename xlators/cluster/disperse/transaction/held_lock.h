@@ -137,6 +137,10 @@ class HeldLock : public SharedLock {
   /// Rolls back an atomic write that only `done`, too few bricks, have. Needs `stepping`.
   /// cost  1 round trip. Suspends. errors  io: a brick could not roll back
   Result<Void> roll_back_write(ChildSet done, std::uint64_t step);
+  /// Makes the last change final although one of its targets may lack it. This must precede its
+  /// acknowledgment, because the next lock holder may otherwise roll it back.
+  /// cost  1 round trip. Suspends. errors  notconn: too few members have recorded that
+  Result<Void> keep_last_change();
   /// Excludes bricks on which a failed write has left some of its data.
   /// cost  0 or 1 round trip. Suspends.
   void exclude_torn(ChildSet children, const Error& error);
@@ -170,8 +174,8 @@ class HeldLock : public SharedLock {
   Result<Fsync::Reply> sync_with_attributes(Call& call, const FdPtr& fd);
   /// A change of attributes on all bricks raises no version. A brick that misses the next sync can
   /// lose that change, so this leaves it behind. Returns whether there is a new version to sync.
-  /// cost  0, or 1 round trip for each lock while a brick is down. Suspends.
-  /// errors  as prepare()
+  /// cost  0, or 2 round trips for each lock while a brick is down. Suspends.
+  /// errors  as prepare(), but a full disk is no obstacle
   Result<bool> exclude_unsynced_attributes();
   /// Returns the state to which the bricks must be able to roll back after a write whose lowest
   /// fragment offset is `offset`.
@@ -199,8 +203,9 @@ class HeldLock : public SharedLock {
   /// cost  0 or 1 round trip. Suspends.
   /// errors  the bricks'
   Result<Void> mark_suspects();
-  /// As mark_suspects(), for fragments that no rollback can repair.
-  Result<Void> mark_unrecoverable(ChildSet children);
+  /// As mark_suspects(), for fragments that a comparison has found inconsistent. They can be rolled
+  /// back only if their bricks may have lost the writes, because nothing else excuses discarding them.
+  Result<Void> mark_inconsistent(ChildSet children);
 
   bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
 
@@ -214,6 +219,7 @@ class HeldLock : public SharedLock {
   Replies read_answers(const Answers<Xattrop>& answers);
   void admit_new_object();
   void admit(ChildSet members, const Replies& seen);
+  bool is_unacknowledged(ChildSet newest, const Replies& seen) const;
   bool roll_back_last_change(const Replies& seen);
   Answers<Setxattr> send_roll_back(ChildSet targets, const Counters& version);
   bool needs_version_bump(ChangeType type) const;
@@ -225,6 +231,7 @@ class HeldLock : public SharedLock {
   FdPtr own_fd() const;
   Answers<Fxattrop> request(ChildSet targets, const Dict& xdata, const Counters& dirty = {});
   void find_base();
+  Dict sync_request() const;
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
   void detect_rollback();
@@ -236,17 +243,24 @@ class HeldLock : public SharedLock {
   ChildSet unknown() const;
   ChildSet without_earlier_state() const;
   std::uint64_t highest_data_version() const;
+  SyncPoint claim_of(std::size_t child) const;
+  bool may_be_completed(const SyncPoint& point) const;
+  bool has_failed_on_a_target(const Fragment& holder, const SyncPoint& point) const;
   std::optional<SyncPoint> choose_rollback() const;
   ChildSet able_to_reach(const SyncPoint& point) const;
   bool roll_back(ChildSet lacking);
   bool accept_fragments(ChildSet lacking);
   void reset_fragments(ChildSet children, const SyncPoint& target);
-  ChildSet with_common_data() const;
-  ChildSet with_common_attributes() const;
-  bool complete_attributes();
-  bool readmit_equal_attributes();
-  Result<Xattrop::Reply> copy_version(std::size_t source, std::size_t sink);
+
+  // align_versions.cc
   bool align_versions();
+  bool align_attributes(ChildSet with_same_data, const Answers<Lookup>& found);
+  bool align_entries(ChildSet intact, const Answers<Lookup>& found);
+  ChildSet with_every_synced_change(const Answers<Lookup>& found,
+                                    std::uint64_t Counters::* word) const;
+  ChildSet with_synced_entries(ChildSet intact, const Answers<Lookup>& found) const;
+  bool give_common_version(ChildSet bricks, const Answers<Lookup>& found, ChildSet sources,
+                           const Counters& common);
 
   Group& group_;
   Sessions sessions_{};
@@ -274,6 +288,7 @@ class HeldLock : public SharedLock {
   std::optional<SyncPoint> base_;        // durable on all members
   std::optional<Nanos> unsynced_since_;  // the first write after base_
   bool is_synced_ = false;               // members are marked as synced in the current state
+  bool has_incomplete_marks_ = false;    // that sync had a target which may lack it
   bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
   std::optional<Error> sync_error_;
 };

@@ -2,26 +2,24 @@
 #include <fcntl.h>
 
 #include "core/reached.h"
+#include "protocol/brick/late_mark.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
+#include "protocol/disperse/left_behind.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
 namespace {
 
-/// A write syncs the file first if it has older unsynced writes. A rollback loses no more than
-/// this.
+/// A write syncs the file first if its lock has older unsynced writes. This bounds a rollback.
 constexpr std::chrono::seconds unsynced_age_max(30);
-/// The kernel has written back older writes, so a sync that fails now says nothing about them.
-constexpr std::uint64_t written_back_age_s = 300;
 
 /// Makes each brick record the sync in the same message, as record_sync() would. The mark speaks
 /// only of that brick's disk, and leaves the fragment able to roll back.
-void attach_mark(Dict& xdata, const SyncPoint& point) {
-  Dict counters, mark;
+void attach_mark(Dict& xdata, const Dict& mark) {
+  Dict counters;
   counters.set_bytes(keys::dirty, encode(Counters{}));
-  mark.set_bytes(keys::mark_synced, point.encode());
   compound_keys::add(xdata, compound_keys::count, counters);
   compound_keys::add(xdata, compound_keys::along, mark);
   xdata.set_int(compound_keys::wide, 1);
@@ -44,27 +42,35 @@ Answers<Fxattrop> HeldLock::request(ChildSet targets, const Dict& xdata, const C
   return group_.wind_all(targets, lock_.call, op);
 }
 
+/// The request with which the members record a sync of the current state.
+Dict HeldLock::sync_request() const {
+  Dict xdata;
+  xdata.set_bytes(keys::mark_synced, current_point().encode());
+  xdata.set_uint(keys::left_behind, (group_.all() - members()).bits());
+  return xdata;
+}
+
 /// Finds the last state that is durable on all members, if they agree on one.
 void HeldLock::find_base() {
   const Fragment& first = fragments_[members_.front()];
   bool has_recent_base = first.base.has_value(), is_durable = true;
-  std::uint64_t age_s = 0;
   is_synced_ = true;
   for (const std::size_t child : members_) {
     const Fragment& one = fragments_[child];
-    const bool is_marked = one.durable == current_point() && !one.has_undo_log;
+    const bool is_marked = one.durable == current_point() && !one.writes && !one.has_undo_log;
     is_synced_ &= is_marked;
     is_durable &= is_marked || one.is_checkpointed;
-    has_recent_base &= one.base == first.base && !one.durable && !one.is_unverified;
+    // A rollback to that base must not discard writes that a checkpoint has covered.
+    has_recent_base &= one.base == first.base && one.writes == WriteState::fresh;
     has_undo_log_ |= one.has_undo_log;
-    age_s = std::max(age_s, one.first_write_age_s);
+    has_incomplete_marks_ |= one.left_behind && (members_ | *one.left_behind) != group_.all();
   }
   if (is_durable && !is_synced_) reached("disperse: a checkpoint stands in for the sync of a file");
   if (is_durable || size_ == 0) {
     base_ = current_point();
-  } else if (has_recent_base && std::cmp_less(age_s, unsynced_age_max.count())) {
+  } else if (has_recent_base) {
     base_ = first.base;
-    unsynced_since_ = group_.lane().now() - std::chrono::seconds(age_s);
+    unsynced_since_ = group_.lane().now();
   }
 }
 
@@ -116,7 +122,8 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   const ChildSet targets = members();
   Fsync op{.fd = fd};
   op.xdata.set_bytes(sync_keys::whole_lock, std::string(lock_.call.lk_owner.view()));
-  if (has_atomic_writes_ && !is_synced_) attach_mark(op.xdata, current_point());
+  if (has_atomic_writes_ && !is_synced_) attach_mark(op.xdata, sync_request());
+  has_incomplete_marks_ &= is_synced_;
   Answers<Fsync> answers = group_.wind_all(targets, call, op);
   // These bricks have synced their fragments. They report a loss from before this lock. The
   // fragments have been judged since, so only the application has yet to learn of it.
@@ -142,6 +149,11 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   if (done != targets && !confirm(done, ChangeType::data))
     return std::unexpected(group_.relevant_error(answers));
   if (has_atomic_writes_ ? !is_synced_ : done != targets) TRY_VOID(record_sync(call, fd));
+  if (has_incomplete_marks_) {
+    const Result<Void> recorded = record_sync(call, fd);
+    if (recorded || recorded.error() != Errno::rofs) TRY_VOID(recorded);  // a reader may call fsync
+    has_incomplete_marks_ = false;
+  }
   base_ = current_point();
   unsynced_since_.reset();
   group_.has_unsynced_writes(*lock_.inode) = false;
@@ -157,7 +169,7 @@ Result<Fsync::Reply> HeldLock::sync_on_quorum(Call& call, const FdPtr& fd) {
   return reply;
 }
 
-/// The data is synced first, because a member whose disk is full can fail to raise its version.
+/// The data is synced first, so that it is durable even if a member fails to raise its version.
 Result<Fsync::Reply> HeldLock::sync_with_attributes(Call& call, const FdPtr& fd) {
   for (;;) {
     TRY(Fsync::Reply reply, sync_on_quorum(call, fd));
@@ -168,6 +180,20 @@ Result<Fsync::Reply> HeldLock::sync_with_attributes(Call& call, const FdPtr& fd)
 
 Result<bool> HeldLock::exclude_unsynced_attributes() {
   if (behind_metadata_.contains(group_.all() - members())) return false;
+  // The dirty counter and its entry in the heal index need free space, and the version does not.
+  if (const std::lock_guard turn(xattrop_mutex_); dirty_added_.metadata == 0) {
+    Dict counters;
+    counters.set_bytes(keys::dirty, encode(Counters{.data = 0, .metadata = 1}));
+    const Answers<Xattrop> answers = xattrop(members(), counters, {});
+    if (const ChildSet full =
+            failed_with(answers, Errno::nospc) | failed_with(answers, Errno::dquot);
+        !full.empty()) {
+      reached("disperse: a full brick takes part in a sync while another brick is down");
+      (void)xattrop(full, counters, late_mark::request());  // they repeat it when they have room
+      dirty_added_.metadata = 1;
+    }
+    if (!succeeded(answers).empty()) dirty_added_.metadata = 1;
+  }
   const Result<Void> raised = prepare(ChangeType::metadata);
   if (!raised && raised.error() == Errno::rofs) return false;  // a reader may call fsync too
   TRY_VOID(raised);
@@ -182,9 +208,7 @@ void HeldLock::record_failed_sync(const Answers<Fsync>& answers) {
   for (const std::size_t child : with_disk_error(answers) - with_earlier_loss(answers)) {
     // The fragment is durable, and lacks only its mark.
     if (answers[child]->error().xdata.contains(sync_keys::only_step_failed)) continue;
-    const Fragment& one = fragments_[child];
-    if (unsynced_since_ || (!base_ && !one.durable && one.last_write_age_s < written_back_age_s))
-      at_risk.add(child);
+    if (unsynced_since_ || (!base_ && fragments_[child].has_cached_writes())) at_risk.add(child);
   }
   // A brick that cannot store the mark becomes unverified at its next checkpoint.
   (void)mark_failed(at_risk);
@@ -207,14 +231,12 @@ void HeldLock::withdraw_marks(ChildSet children) {
 Result<Void> HeldLock::record_sync(Call& call, const FdPtr& fd) {
   for (;;) {
     const ChildSet targets = members();
-    Dict xdata;
-    xdata.set_bytes(keys::mark_synced, current_point().encode());
     const auto outcome = [&](const auto& answers) {
       group_.log_disk_errors("a sync", lock_.inode->gfid(), answers);
       return std::pair(succeeded(answers), group_.relevant_error(answers));
     };
     const auto [done, error] = has_atomic_writes_
-                                   ? outcome(request(targets, xdata))
+                                   ? outcome(request(targets, sync_request()))
                                    : outcome(group_.wind_all(targets, call, Fsync{.fd = fd}));
     if (!group_.is_enough(done)) return std::unexpected(error);
     if (done == targets) break;
@@ -245,10 +267,14 @@ Result<Void> HeldLock::mark_suspects() {
   return mark_failed(suspects);
 }
 
-Result<Void> HeldLock::mark_unrecoverable(ChildSet children) {
-  Dict xdata;
-  xdata.set_bytes(keys::mark_failed, "");
-  const Answers<Fxattrop> answers = request(children, xdata, {.data = 1});
+Result<Void> HeldLock::mark_inconsistent(ChildSet children) {
+  const auto answers = group_.ask_all<Fxattrop>(children, [&](std::size_t child) {
+    const Fragment& one = fragments_[child];
+    Dict xdata;
+    xdata.set_bytes(keys::mark_failed,
+                    one.base && one.writes == WriteState::unknown ? one.base->encode() : "");
+    return *std::move(request(ChildSet::of(child), xdata, {.data = 1})[child]);
+  });
   if (!failed(answers).empty()) return std::unexpected(group_.relevant_error(answers));
   return Void{};
 }

@@ -22,6 +22,7 @@
 #include "xlators/storage/posix/backend/change_counter.h"
 #include "xlators/storage/posix/backend/file_system.h"
 #include "xlators/storage/posix/fragments/change_records.h"
+#include "xlators/storage/posix/fragments/fragment_epochs.h"
 #include "xlators/storage/posix/fragments/undo_logs.h"
 
 /// Nothing here uses lanes or inodes. Everything may run on any thread, and may block in its system
@@ -197,6 +198,7 @@ class Brick {
   bool has_ordered_journal() const { return file_system_.has_ordered_journal; }
   ChangeRecords& changes() const { return *changes_; }
   UndoLogs& undo_logs() const { return *undo_logs_; }
+  FragmentEpochs& fragment_epochs() const { return fragment_epochs_; }
   Checksums& checksums() const { return *checksums_; }
   NameChanges& name_changes() const { return *name_changes_; }
   Salvage& salvage() const { return *salvage_; }
@@ -312,6 +314,7 @@ class Brick {
   mutable std::atomic<std::int64_t> repairs_ = 0;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();
+  mutable FragmentEpochs fragment_epochs_;
   std::unique_ptr<Checksums> checksums_;
   std::unique_ptr<Salvage> salvage_;
   std::unique_ptr<NameChanges> name_changes_;

@@ -61,7 +61,6 @@ void WritebackErrors::Sync::begin() {
   }
   needs_new_descriptor_ = file_.last_failure != 0;
   began_at_ = errors_.writes_;
-  began_at_s_ = Lane::current().wall_time().sec;
 }
 
 Errno WritebackErrors::Sync::run(const Brick& brick, const Node& node, bool is_data_only) {
@@ -69,7 +68,7 @@ Errno WritebackErrors::Sync::run(const Brick& brick, const Node& node, bool is_d
   const Descriptor fresh = needs_new_descriptor_ ? open_again(node) : Descriptor();
   const Node synced = Node::of_fd(fresh ? fresh.get() : node.fd());
   const Errno outcome = DataFile(brick, gfid_, synced).sync(is_data_only, [&](Errno error) {
-    announce_failure(node, error);
+    announce_failure(brick, node, error);
   });
   has_succeeded_ = outcome == Errno::ok;
   return outcome;
@@ -81,16 +80,16 @@ void WritebackErrors::Sync::start_write_back(const Brick& brick) {
   if (!own) return;  // the kernel writes the data back later
   const Node node = Node::of_fd(own.get());
   DataFile(brick, gfid_, node).start_write_back([&](Errno error) {
-    announce_failure(node, error);
+    announce_failure(brick, node, error);
   });
 }
 
 /// Readers must know of the damage before the cached pages are dropped.
-void WritebackErrors::Sync::announce_failure(const Node& node, Errno error) {
+void WritebackErrors::Sync::announce_failure(const Brick& brick, const Node& node, Errno error) {
   if (error_ != Errno::ok) return;
   struct stat st{};
   if (node.stat(st) == Errno::ok) ino_ = st.st_ino;
-  has_damaged_fragment_ = has_recent_unsynced_writes(node, static_cast<std::uint64_t>(began_at_s_));
+  has_damaged_fragment_ = has_unsynced_fragment_writes(brick, node);
   revocation_ = open_again(node);
   if (revocation_ && !local_file_revocation::revoke(revocation_.get())) revocation_ = Descriptor();
   error_ = error;

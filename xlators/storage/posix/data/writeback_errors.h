@@ -67,7 +67,7 @@ class WritebackErrors {
 
    private:
     friend class WritebackErrors;
-    void announce_failure(const Node& node, Errno error);
+    void announce_failure(const Brick& brick, const Node& node, Errno error);
 
     WritebackErrors& errors_;
     const Gfid gfid_;
@@ -76,7 +76,6 @@ class WritebackErrors {
     bool has_turn_ = false, needs_new_descriptor_ = false;
     bool has_succeeded_ = false, is_failure_recorded_ = false;
     std::uint64_t began_at_ = 0;  ///< The value of `writes_`.
-    std::int64_t began_at_s_ = 0;
     ino_t ino_ = 0;
     bool has_damaged_fragment_ = false;
     Descriptor revocation_;

@@ -13,7 +13,6 @@
 #include "core/file_read.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/disperse_keys.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -143,13 +142,9 @@ Result<Void> enforce_rights(const Creation& creation, const Node& node, const Ow
   return outcome_of_step(creation, node.stat(st));
 }
 
-std::optional<UnsyncedWrite> unsynced_write_of(const Put& op, FileTime now) {
-  const auto base = SyncPoint::decode(op.xdata.get_bytes(disperse_keys::write_base));
-  if (!base) return std::nullopt;
-  const std::int64_t token = op.xdata.get_int(recovery_keys::token).value_or(0);
-  return UnsyncedWrite{.base = base,
-                       .token = static_cast<std::uint64_t>(token),
-                       .now_s = static_cast<std::uint64_t>(now.sec)};
+std::optional<UnsyncedWrite> unsynced_write_of(const Put& op) {
+  const UnsyncedWrite write = UnsyncedWrite::of(op.xdata);
+  return write.base ? std::optional(write) : std::nullopt;
 }
 
 }  // namespace
@@ -172,7 +167,7 @@ Result<Put::Reply> Posix::put_atomically(Call& call, Put& op) {
   NewObject made(*this, gfid);
   const Settings& settings = *settings_;
   const std::uint32_t mode = settings.file_mode(asked);
-  const std::optional<UnsyncedWrite> unsynced = unsynced_write_of(op, lane().wall_time());
+  const std::optional<UnsyncedWrite> unsynced = unsynced_write_of(op);
   Call unstamped = call;  // the file's times are written once, when they are final
   unstamped.time_flags &= ~put_time_flags;
   const Creation creation{*brick_,  settings, log_,          unstamped,

@@ -6,19 +6,19 @@
 #include <algorithm>
 #include <array>
 
+#include "core/invariant.h"
+#include "core/reached.h"
+#include "protocol/disperse/left_behind.h"
+#include "protocol/disperse/write_state.h"
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/salvage/rolled_back.h"
 
 namespace ashlar::posix {
 namespace {
 
 constexpr const char* sync_mark_xattr = disperse_keys::sync_mark.text.data();
-/// SyncMark::last_write_s runs ahead of the clock by an amount between these. The lower bound
-/// covers small steps of the clock, and the difference spares most writes a setxattr.
-constexpr std::uint64_t lead_min_s = 2, lead_max_s = 5;
-/// The kernel has written back older writes, so a sync that fails now says nothing about them.
-constexpr std::uint64_t written_back_after_s = 300;
 
 constexpr std::array sync_requests = {disperse_keys::mark_synced, disperse_keys::mark_failed,
                                       disperse_keys::mark_unreadable, disperse_keys::mark_readable,
@@ -36,6 +36,61 @@ Result<Void> store_mark(const Node& file, const SyncMark& mark) {
 Result<Void> store_mark_durably(const Node& file, const SyncMark& mark, const SyncFile& sync) {
   TRY_VOID(store_mark(file, mark));
   return checked(sync());
+}
+
+bool is_out_of_space(const Result<Void>& outcome) {
+  return !outcome && (outcome.error() == Errno::nospc || outcome.error() == Errno::dquot);
+}
+
+/// Stores `mark` with the current epoch, before the data changes.
+///
+/// A mark that a checkpoint has covered vouches for all bytes of the fragment, and replaced bytes
+/// can reach the disk before the journal does. The new stamp must therefore be durable first. A
+/// first write need not wait, because it replaces only bytes of the base, which the undo log saves.
+Result<Void> store_stamped_mark(const Brick& brick, const Node& file, const SyncMark& old,
+                                SyncMark mark, bool is_first_write) {
+  const auto known = brick.fragment_epochs().get();
+  if (!known->is_stored)
+    return brick.fail(
+        Errno::nospc,
+        "the brick cannot write its recovery record; free some space or check the disk");
+  const WriteStamp now{.generation = known->epochs.generation, .epoch = known->epochs.current};
+  const bool is_current =
+      old.stamp && old.stamp->generation == now.generation && old.stamp->epoch == now.epoch;
+  // Lost writes keep their stamp, whatever is written after them.
+  const bool enters_epoch =
+      !is_first_write && !is_current && write_state(old, known->epochs) != WriteState::lost;
+  if (is_first_write || enters_epoch)
+    mark.stamp = WriteStamp{now.generation, now.epoch, enters_epoch};
+  invariant(!is_on_disk(write_state(mark, known->epochs)), "no checkpoint covers a write to come");
+  if (mark == old) return Void{};
+  TRY_VOID(store_mark(file, mark));
+  if (!enters_epoch) return Void{};
+  reached("brick: the stamp of a fragment is committed before a write in a new epoch");
+  const Errno committed = brick.commit_metadata();
+  if (committed != Errno::ok) TRY_VOID(store_mark(file, old));  // so that the next write commits
+  return checked(committed);
+}
+
+/// Call this when the data is durable.
+Result<Void> store_synced_mark(const Node& file, const std::optional<SyncMark>& old,
+                               const SyncPoint& point, std::optional<std::uint64_t> left_behind) {
+  SyncMark mark = old.value_or(SyncMark{});
+  // An earlier sync of this state may have been acknowledged without the bricks that it names.
+  if (mark.synced == point && left_behind)
+    left_behind = mark.left_behind.transform([&](std::uint64_t had) { return had | *left_behind; });
+  mark.left_behind = left_behind;
+  mark.is_rolled_back &= mark.synced == point;
+  mark.synced = point;
+  Result<Void> stored = store_mark(file, mark);
+  if (!is_out_of_space(stored)) return stored;
+  // A fragment without a mark, or with neither a stamp nor times, counts as being on the disk too.
+  reached("brick: a sync is recorded without free space");
+  if (!old) return Void{};
+  return store_mark(file, {.base = mark.base,
+                           .synced = {},
+                           .is_unreadable = mark.is_unreadable,
+                           .left_behind = left_behind});
 }
 
 /// Each step is durable before the next one begins, so an interrupted rollback can be repeated.
@@ -74,25 +129,55 @@ Result<std::optional<SyncMark>> read_sync_mark(const Node& file) {
   return SyncMark::decode({bytes.data(), static_cast<std::size_t>(got)});
 }
 
+std::optional<std::uint64_t> left_behind_in(const Dict& xdata) {
+  const std::optional<std::int64_t> bricks = xdata.get_int(disperse_keys::left_behind);
+  return bricks ? std::optional(static_cast<std::uint32_t>(*bricks)) : std::nullopt;
+}
+
+UnsyncedWrite UnsyncedWrite::of(const Dict& xdata) {
+  return {.base = SyncPoint::decode(xdata.get_bytes(disperse_keys::write_base)),
+          .left_behind = left_behind_in(xdata)};
+}
+
 Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
                                     const UnsyncedWrite& write,
                                     std::span<const write_ranges::Range> ranges) {
-  TRY(const std::optional<SyncMark> old, read_sync_mark(file));
-  SyncMark mark = old.value_or(SyncMark{});
-  // Unsynced writes from before a power loss keep their token, whatever is written after them.
-  const bool is_first = !old || mark.synced || (write.base && write.base != mark.base);
-  if (is_first) {
-    mark.token = write.token;
-    mark.first_write_s = write.now_s;
-  }
-  if (is_first || mark.base != write.base || mark.last_write_s < write.now_s + lead_min_s) {
-    mark.base = write.base;
-    mark.synced.reset();
-    mark.last_write_s = std::max(mark.last_write_s, write.now_s + lead_max_s);
-    TRY_VOID(store_mark(file, mark));
-  }
+  TRY(const std::optional<SyncMark> stored, read_sync_mark(file));
+  const SyncMark old = stored.value_or(SyncMark{});
+  // Only the writes after a base count. A file that is emptied, or being healed, has none.
+  const bool is_first = old.synced || !write.base || write.base != old.base;
+  SyncMark mark = old;
+  mark.base = write.base;
+  mark.synced.reset();
+  mark.left_behind = write.left_behind;
+  TRY_VOID(store_stamped_mark(brick, file, old, mark, is_first));
   if (!write.base) return Void{};
   return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first);
+}
+
+Result<Void> renew_stamp(const Brick& brick, const Node& file) {
+  TRY(const std::optional<SyncMark> mark, read_sync_mark(file));
+  return mark ? store_stamped_mark(brick, file, *mark, *mark, false) : Void{};
+}
+
+Result<Void> add_left_behind(const Node& file, std::uint64_t bricks) {
+  TRY(std::optional<SyncMark> mark, read_sync_mark(file));
+  if (!mark || mark->synced || !mark->left_behind) return Void{};
+  *mark->left_behind |= bricks;
+  return store_mark(file, *mark);
+}
+
+Result<Void> mark_checkpointed_state(const Brick& brick, const Gfid& gfid, const Node& file) {
+  TRY(const std::optional<SyncMark> old, read_sync_mark(file));
+  const SyncMark mark = old.value_or(SyncMark{});
+  if (mark.synced || mark.has_failed || brick.undo_logs().has_log(gfid) ||
+      !is_on_disk(write_state(mark, brick.fragment_epochs().get()->epochs)))
+    return Void{};
+  const Result<SyncPoint> point = read_current_point(file);
+  if (!point && point.error() != Errno::nodata) return std::unexpected(point.error());
+  // A file without trusted.ec.config has no fragment yet, and every brick can empty a file.
+  if (!point || point->size == 0) return Void{};
+  return store_synced_mark(file, old, *point, std::nullopt);
 }
 
 Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base) {
@@ -100,6 +185,7 @@ Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base) 
   SyncMark mark = old.value_or(SyncMark{});
   mark.base = base;
   mark.synced.reset();
+  mark.has_failed = true;
   return store_mark(file, mark);
 }
 
@@ -110,20 +196,12 @@ Result<Void> mark_fragment_failed(const Node& file) {
   return store_mark(file, mark);
 }
 
-bool has_recent_unsynced_writes(const Node& file, std::uint64_t now_s) {
+bool has_unsynced_fragment_writes(const Brick& brick, const Node& file) {
   // If the mark cannot be read, no client can lock the fragment either.
   const std::optional<SyncMark> mark = read_sync_mark(file).value_or(std::nullopt);
-  return mark && !mark->synced && now_s < mark->last_write_s + written_back_after_s;
-}
-
-Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
-                               std::uint64_t now_s, Dict& reply) {
-  TRY(const std::optional<SyncMark> mark, read_sync_mark(file));
-  TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(gfid));
-  if (mark) reply.set_bytes(disperse_keys::sync_mark, mark->encode());
-  if (logged) reply.set_bytes(disperse_keys::undo_base, logged->encode());
-  reply.set_uint(disperse_keys::brick_time, now_s);
-  return Void{};
+  if (!mark || mark->synced) return false;
+  const WriteState state = write_state(*mark, brick.fragment_epochs().get()->epochs);
+  return is_in_cache(state) || state == WriteState::lost;
 }
 
 bool has_sync_request(const Dict& xdata) {
@@ -131,7 +209,7 @@ bool has_sync_request(const Dict& xdata) {
 }
 
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
-                              const Dict& xdata, const SyncFile& sync) {
+                              const Dict& xdata, const Log& log, const SyncFile& sync) {
   const auto point = [&](KeyName key) { return SyncPoint::decode(xdata.get_bytes(key)); };
   TRY(const std::optional<SyncMark> old, read_sync_mark(file));
   SyncMark mark = old.value_or(SyncMark{});
@@ -139,9 +217,8 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     if (mark.has_failed) return fail(Errno::io, {}, "an earlier sync of the fragment failed");
     TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(gfid));
     if (logged == synced) brick.undo_logs().remove(gfid);  // every write was rolled back
-    mark.is_rolled_back &= mark.synced == synced;
-    mark.synced = synced;
-    return store_mark_durably(file, mark, sync);
+    TRY_VOID(store_synced_mark(file, old, *synced, left_behind_in(xdata)));
+    return checked(sync());
   }
   if (xdata.get_bytes(disperse_keys::mark_synced) == "") {
     // Without a base, the mark is all that would vouch for the fragment after a power loss.
@@ -167,6 +244,10 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
   const auto target = point(disperse_keys::roll_back);
   const auto version = xdata.get_int(disperse_keys::new_version);
   if (!target || !version) return fail(Errno::inval, {}, "the request names no valid sync point");
+  // Without the rollback, not even the synced data could be read.
+  if (const Result<Void> kept = salvage_before_rollback(brick, gfid, file, *target); !kept)
+    log.error("salvage cannot keep the unsynced data of <gfid:{}>, which is rolled back: {}",
+              gfid.text(), describe(kept.error()));
   return roll_fragment_back(brick, gfid, file, mark, *target, static_cast<std::uint64_t>(*version),
                             sync);
 }

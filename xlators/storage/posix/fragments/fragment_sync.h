@@ -17,29 +17,38 @@ namespace ashlar::posix {
 /// The information about the last sync that comes with a write to a fragment.
 struct UnsyncedWrite {
   std::optional<SyncPoint> base;  ///< Empty: the client names none, so no rollback is possible.
-  std::uint64_t token = 0, now_s = 0;
+  std::optional<std::uint64_t> left_behind;
+  static UnsyncedWrite of(const Dict& xdata);
 };
+
+/// The value of disperse_keys::left_behind in a request.
+std::optional<std::uint64_t> left_behind_in(const Dict& xdata);
 
 /// Empty if the fragment has none. cost  1 syscall
 Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 
 /// Before a write: marks the fragment as unsynced, and saves the synced bytes that will be
 /// replaced.
-/// cost  1 syscall, 2 for the first write and every few seconds; see also UndoLogs::save
+/// cost  1 syscall, and 2 for the first write; 1 commit of the journal if the unsynced writes began
+///       in an earlier epoch; see also UndoLogs::save
+/// errors  nospc: the brick cannot write its recovery record · those of the file system
 Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
                                     const UnsyncedWrite& write,
                                     std::span<const write_ranges::Range> ranges);
-/// After such a write has left the fragment with other bytes than its version says: keeps clients
+/// Before the rollback of such a write, which changes the data too. cost and errors  as above
+Result<Void> renew_stamp(const Brick& brick, const Node& file);
+/// Records that these bricks have missed the last write, unless a sync has followed it.
+Result<Void> add_left_behind(const Node& file, std::uint64_t bricks);
+/// Before the data version rises without a write: if the fragment is on the disk, records its present
+/// state as synced. A brick that loses the new version can then be seen to have the same data.
+Result<Void> mark_checkpointed_state(const Brick& brick, const Gfid& gfid, const Node& file);
+/// After a write has left the fragment with other bytes than its version says: keeps clients
 /// from using the fragment until heal or a rollback has repaired it.
 Result<Void> mark_fragment_failed(const Node& file);
-/// Repeats the marking for a write that may have reached the disk although its mark has not.
+/// Marks the fragment as failed after a write that may have reached the disk although its mark has not.
 Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base);
 /// Whether the file is a fragment whose data a failed sync has put in doubt. cost  1 syscall
-bool has_recent_unsynced_writes(const Node& file, std::uint64_t now_s);
-
-/// Adds the fragment's state to the reply to an xattrop. cost  1 syscall
-Result<Void> describe_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
-                               std::uint64_t now_s, Dict& reply);
+bool has_unsynced_fragment_writes(const Brick& brick, const Node& file);
 
 /// True if the xdata of an xattrop has a request that waits for the disk.
 bool has_sync_request(const Dict& xdata);
@@ -48,7 +57,7 @@ using SyncFile = std::function<Errno()>;
 /// Executes that request. `file` is open for writing.
 /// errors  inval: malformed · io: the fragment cannot reach that state · those of the file system
 Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& file,
-                              const Dict& xdata, const SyncFile& sync);
+                              const Dict& xdata, const Log& log, const SyncFile& sync);
 
 /// Removes the SyncMark and the undo log, after heal has rebuilt and synced the fragment.
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file);

@@ -8,10 +8,9 @@
 #include <cstring>
 #include <utility>
 
-#include "core/lane.h"
+#include "protocol/disperse/left_behind.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 
@@ -143,15 +142,10 @@ std::optional<VersionedWrite> VersionedWrite::of(const Dict& xdata) {
   const auto step = xdata.get_int(disperse_keys::write_step);
   const auto size = xdata.get_int(disperse_keys::write_size);
   if (!step || !size) return std::nullopt;
-  const auto targets = xdata.get_int(disperse_keys::write_targets).value_or(0);
-  const UnsyncedWrite unsynced{
-      .base = SyncPoint::decode(xdata.get_bytes(disperse_keys::write_base)),
-      .token = static_cast<std::uint64_t>(xdata.get_int(recovery_keys::token).value_or(0)),
-      .now_s = static_cast<std::uint64_t>(Lane::current().wall_time().sec)};
   return VersionedWrite{.step = static_cast<std::uint64_t>(*step),
                         .size = static_cast<std::uint64_t>(*size),
-                        .targets = static_cast<std::uint64_t>(targets),
-                        .unsynced = unsynced};
+                        .targets = targets_in(xdata),
+                        .unsynced = UnsyncedWrite::of(xdata)};
 }
 
 Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
@@ -190,6 +184,28 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
   if (!mark_fragment_failed(file)) torn.detail += "; the fragment cannot be marked for heal";
   torn.xdata.set_int(write_ranges::not_restored, 1);
   return std::unexpected(std::move(torn));
+}
+
+std::uint64_t targets_in(const Dict& xdata) {
+  const auto targets =
+      static_cast<std::uint32_t>(xdata.get_int(disperse_keys::write_targets).value_or(0));
+  return targets != 0 && left_behind_in(xdata) ? targets | disperse_keys::needs_all_targets
+                                               : targets;
+}
+
+Result<SyncPoint> read_current_point(const Node& file) {
+  constexpr std::uint64_t chunk_bytes = 512;
+  TRY(const Version version, read_version(file));
+  TRY(const std::uint64_t size, read_size(file));
+  // The fragment itself may be short, or have a stale tail.
+  TRY(const std::string config, file.get_xattr(disperse_keys::config.text.data()));
+  const std::uint64_t geometry = from_big_endian(config);
+  const std::uint64_t bricks = geometry >> 32 & 0xff, redundancy = geometry >> 24 & 0xff;
+  if (bricks <= redundancy) return fail(Errno::io, {}, "trusted.ec.config is invalid");
+  const std::uint64_t stripe_bytes = (bricks - redundancy) * chunk_bytes;
+  return SyncPoint{.version = from_big_endian(text_of(version)),
+                   .size = size,
+                   .length = (size + stripe_bytes - 1) / stripe_bytes * chunk_bytes};
 }
 
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size) {
@@ -232,6 +248,8 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
     const Result<std::optional<SyncMark>> mark = read_sync_mark(node);
     if (!mark) return mark.error().code;
     if (*mark && (*mark)->synced) return Errno::nodata;
+    if (const Result<Void> stamped = renew_stamp(brick, node); !stamped)
+      return stamped.error().code;
     const Descriptor file = open_file(brick, gfid);
     outcome = file ? roll_back_data({brick, gfid, Node::of_fd(file.get())}, node, *record, saved)
                    : last_errno();
@@ -264,7 +282,8 @@ Errno recover_change(const Brick& brick, const Gfid& gfid, const Log& log) {
   const Result<Version> version = read_version(node);
   if (!version) return version.error().code;
   if (version == record->before) {
-    const Errno restored = restore_data({brick, gfid, node}, *record, saved);
+    Errno restored = restore_data({brick, gfid, node}, *record, saved);
+    if (restored == Errno::ok) restored = node.sync(true);  // no write epoch covers this change
     if (restored == Errno::ok) remove_change_record(brick, gfid);
     return restored;
   }

@@ -18,7 +18,7 @@ namespace ashlar::posix {
 struct VersionedWrite {
   std::uint64_t step = 0, size = 0, targets = 0;
   UnsyncedWrite unsynced;
-  /// Returns nothing for an ordinary write. Call it on a lane only.
+  /// Returns nothing for an ordinary write.
   static std::optional<VersionedWrite> of(const Dict& xdata);
   /// Whether the write is known to lower the file's size, as the first step of a truncation.
   /// cost  1 syscall
@@ -40,6 +40,11 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
                              std::span<const write_ranges::Range> ranges, const Payload& data,
                              const RangeWriter& write);
 
+/// The value of disperse_keys::last_targets that a request with this xdata leaves; 0 for none.
+std::uint64_t targets_in(const Dict& xdata);
+
+/// The state that the fragment's version, size and length describe.
+Result<SyncPoint> read_current_point(const Node& file);
 /// Sets the file's size and its data version; the version of its attributes stays.
 Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint64_t size);
 

@@ -331,6 +331,15 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
   return Void{};
 }
 
+Result<std::vector<write_ranges::Range>> UndoLogs::saved_ranges(const Gfid& gfid,
+                                                                const SyncPoint& base) {
+  TRY(const std::shared_ptr<Index> index, find(gfid));
+  std::vector<write_ranges::Range> ranges;
+  if (index && index->base == base)
+    for (const auto& [begin, end] : index->saved) ranges.push_back({begin, end - begin});
+  return ranges;
+}
+
 Result<Void> UndoLogs::restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base) {
   TRY(const std::shared_ptr<Index> index, find(gfid));
   if (!index || index->base != base) return Void{};

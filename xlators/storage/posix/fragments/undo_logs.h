@@ -46,6 +46,8 @@ class UndoLogs {
   /// cost  none if all ranges are saved already or lie behind `base`, else 1 sync
   Result<Void> save(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
                     std::span<const write_ranges::Range> ranges, bool is_first_write);
+  /// The ranges that restore() would write, in ascending order.
+  Result<std::vector<write_ranges::Range>> saved_ranges(const Gfid& gfid, const SyncPoint& base);
   /// Writes the saved bytes back to `file`, if the log leads to `base`. The log stays.
   Result<Void> restore(const Gfid& gfid, const DataFile& file, const SyncPoint& base);
   /// Removes the file's log, if it has one.

@@ -4,11 +4,10 @@
 #include <algorithm>
 
 #include "protocol/disperse/checkpoint.h"
-#include "protocol/disperse/write_ranges.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
-#include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/fragments/requests.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -61,35 +60,6 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   return Void{};
 }
 
-/// Executes the requests of cluster/disperse that must precede the update of the counters. The
-/// caller holds the update lock.
-Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
-                              const Dict& xdata) {
-  if (const auto targets = xdata.get_int(disperse_keys::write_targets))
-    if (const auto step = counters.get_bytes(disperse_keys::version))
-      record_version_change(brick, target.gfid(), target.node(), *step,
-                            static_cast<std::uint64_t>(*targets));
-  if (xdata.contains(disperse_keys::rebuilt))
-    TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
-  if (!xdata.contains(disperse_keys::writes_committed)) return Void{};
-  remove_change_record(brick, target.gfid());
-  return drop_obsolete_undo_log(brick, target.gfid(), target.node());
-}
-
-/// Adds the state that cluster/disperse requests when it locks an object.
-Result<Void> describe_last_change(const Brick& brick, const Target& target, std::int64_t now_s,
-                                  Dict& reply) {
-  reply.set_int(disperse_keys::atomic_writes, 1);
-  reply.set_int(write_ranges::supported, 1);
-  std::lock_guard lock(target.object().update);
-  if (const auto targets = last_targets(brick, target.gfid(), target.node()))
-    reply.set_uint(disperse_keys::last_targets, *targets);
-  if (!S_ISREG(target.before().st_mode)) return Void{};
-  reply.set_int(disperse_keys::fragment_length, target.before().st_size);
-  return describe_fragment(brick, target.gfid(), target.node(), static_cast<std::uint64_t>(now_s),
-                           reply);
-}
-
 }  // namespace
 
 Result<std::size_t> xattrop_value_bytes(XattropFlags type, std::string_view operand) {
@@ -131,7 +101,7 @@ Result<Void> Posix::serve_sync_request(const Call& call, Target& target, const D
     const std::lock_guard lock(target.object().update);
     outcome = target.resolve_open();
     if (!outcome) return;
-    outcome = run_sync_request(*brick_, target.gfid(), target.node(), xdata,
+    outcome = run_sync_request(*brick_, target.gfid(), target.node(), xdata, log_,
                                [&] { return sync.run(*brick_, target.node(), false); });
   });
   if (outcome && rolls_back) writeback_errors_.record_repair(target.gfid());
@@ -174,7 +144,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
       if (op.xdata.contains(keys::iatt_in_xattr))
         reply.xdata.set_iatt(keys::iatt_in_xattr, target.iatt());
       if (op.xdata.contains(disperse_keys::atomic_writes))
-        TRY_VOID(describe_last_change(*brick_, target, now_s, reply.xdata));
+        TRY_VOID(describe_last_change(*brick_, target, op.xdata, now_s, reply.xdata));
     }
     return reply;
   });

@@ -9,6 +9,7 @@
 
 #include "protocol/brick/own_state.h"
 #include "protocol/cluster/unreadable_content.h"
+#include "protocol/disperse/left_behind.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/names/xattr_listing.h"
@@ -47,10 +48,14 @@ bool is_pattern(std::string_view key) { return key.find_first_of("*?[") != std::
 /// GlusterFS's bitrot detection leaves these. They describe one copy, so heal must not see them.
 bool is_of_bitrot(std::string_view name) { return name.starts_with("trusted.bit-rot."); }
 
+bool is_state_of_fragment(std::string_view name) {
+  return name == disperse_keys::sync_mark.text || name == disperse_keys::left_behind_xattr.text;
+}
+
 bool is_listed_by_list_xattr(std::string_view name) {
   return !is_identity(name) && name != "security.selinux" && !is_gfid2path(name) &&
          !is_georep(name) && !name.starts_with("trusted.glusterfs.quota.") &&
-         name != disperse_keys::sync_mark.text && !is_of_bitrot(name) && !is_state_of_brick(name);
+         !is_state_of_fragment(name) && !is_of_bitrot(name) && !is_state_of_brick(name);
 }
 
 /// True for keys whose answers are xattrs on the disk.
@@ -118,6 +123,8 @@ Result<Void> add_special(const XattrRequest& request, const Dict::Entry& entry, 
     if (S_ISREG(st.st_mode)) reply.set_uint(keys::get_size, static_cast<std::uint64_t>(st.st_size));
   } else if (key == keys::request_link_count.text) {
     reply.set(keys::request_link_count, entry.second);
+  } else if (key == disperse_keys::last_targets.text) {
+    if (request.brick.changes().has(gfid)) reply.set_int(disperse_keys::last_targets, 1);
   } else if (key == "glusterfs.ancestry.path") {
     return add_text(key, ancestry_path(request.brick, node, st, gfid), reply);
   } else if (key.starts_with("glusterfs.posix.acl") ||
@@ -191,7 +198,7 @@ bool is_georep(std::string_view name) {
 
 bool is_hidden_in_list(std::string_view name, std::int32_t pid) {
   return is_identity(name) || is_gfid2path(name) || is_georep(name) || is_of_bitrot(name) ||
-         name == disperse_keys::sync_mark.text || is_state_of_brick(name) ||
+         is_state_of_fragment(name) || is_state_of_brick(name) ||
          (name == names::mdata && !Call{.pid = pid}.is_internal());
 }
 

@@ -15,10 +15,15 @@ namespace ashlar::posix {
 namespace {
 
 constexpr const char* salvage_directory = "salvage";
+constexpr std::string_view rolled_back_suffix = "-rolled-back";
 /// Of the file system's space, and of its inodes.
 constexpr std::uint64_t salvage_percent_max = 5;
 /// This bounds the memory of the index.
 constexpr std::uint64_t salvage_files_max = 1'000'000;
+
+std::uint64_t capacity_of(const struct statvfs& disk) {
+  return disk.f_blocks * disk.f_frsize / 100 * salvage_percent_max;
+}
 
 std::string salvage_mark(const Gfid& gfid) { return gfid.text() + ".salvage"; }
 
@@ -31,6 +36,7 @@ std::optional<Salvage::Entry> parse_salvage_name(std::string_view name) {
                            Gfid::parse(name.substr(first + 1, last - first - 1)).value_or(Gfid())};
   std::from_chars(name.data(), name.data() + first, entry.removed_s);
   std::from_chars(name.data() + last + 1, name.data() + name.size(), entry.allocated_bytes);
+  entry.is_rolled_back = name.ends_with(rolled_back_suffix);
   // A part that could not be parsed gives another name.
   if (entry.path() != fmt::format("{}/{}", salvage_directory, name)) return std::nullopt;
   return entry;
@@ -39,7 +45,8 @@ std::optional<Salvage::Entry> parse_salvage_name(std::string_view name) {
 }  // namespace
 
 std::string Salvage::Entry::path() const {
-  return fmt::format("{}/{}.{}.{}", salvage_directory, removed_s, gfid.text(), allocated_bytes);
+  return fmt::format("{}/{}.{}.{}{}", salvage_directory, removed_s, gfid.text(), allocated_bytes,
+                     is_rolled_back ? rolled_back_suffix : "");
 }
 
 Result<Void> Salvage::load(std::vector<std::string>& spared) {
@@ -88,13 +95,25 @@ Result<Void> Salvage::keep(const Node& file, const Gfid& gfid) {
   return Void{};
 }
 
-Result<Void> Salvage::admit(const Node& file, const Gfid& gfid, const struct stat& st) {
+Result<Void> Salvage::keep_rolled_back(const Node& copy, const Gfid& gfid) {
+  struct stat st{};
+  if (const Errno found = copy.stat(st); found != Errno::ok) return fail(found);
+  return admit(copy, gfid, st, true);
+}
+
+Result<std::uint64_t> Salvage::capacity_bytes() const {
   TRY(const struct statvfs disk, measure());
-  const std::uint64_t bytes_max = disk.f_blocks * disk.f_frsize / 100 * salvage_percent_max;
+  return capacity_of(disk);
+}
+
+Result<Void> Salvage::admit(const Node& file, const Gfid& gfid, const struct stat& st,
+                            bool is_rolled_back) {
+  TRY(const struct statvfs disk, measure());
+  const std::uint64_t bytes_max = capacity_of(disk);
   std::uint64_t files_max = salvage_files_max;
   if (disk.f_files > 0)
     files_max = std::min<std::uint64_t>(files_max, disk.f_files / (100 / salvage_percent_max));
-  Entry entry{now_s_(), gfid, static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE};
+  Entry entry{now_s_(), gfid, static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE, is_rolled_back};
   if (entry.allocated_bytes > bytes_max) return fail(Errno::nospc);
   const std::lock_guard lock(mutex_);
   // Two copies of one file get different times, which say which is the later.

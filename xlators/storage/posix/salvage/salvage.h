@@ -18,11 +18,12 @@ struct Settings;
 /// All methods may run on any thread, and all but the inline ones block.
 class Salvage {
  public:
-  /// The name of a kept file has all three values, so that a start reads only the directory.
+  /// The name of a kept file has all these values, so that a start reads only the directory.
   struct Entry {
     std::int64_t removed_s = 0;
     Gfid gfid;
     std::uint64_t allocated_bytes = 0;
+    bool is_rolled_back = false;  ///< A copy of a fragment from before its rollback.
 
     auto operator<=>(const Entry&) const = default;
     /// Relative to .glusterfs.
@@ -36,12 +37,17 @@ class Salvage {
   /// The `spared` entries of the unlink directory stay there, and their marks are added to them.
   Result<Void> load(std::vector<std::string>& spared);
   void set_period(std::int64_t period_s) { period_s_ = period_s; }
+  bool is_enabled() const { return period_s_ != 0; }
+  /// The most space that salvage may take.
+  Result<std::uint64_t> capacity_bytes() const;
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t files() const { return files_; }
 
   /// Moves a file here if it has content and `file` is its only link. Otherwise, and if the disk is
   /// full, the file stays for the caller to remove.
   Result<Void> keep(const Node& file, const Gfid& gfid);
+  /// Moves the copy of a fragment here. errors  nospc: it is too large · those of the file system
+  Result<Void> keep_rolled_back(const Node& copy, const Gfid& gfid);
   /// Records that a file which is about to enter the unlink directory must be kept. Returns false
   /// if it has no content, or the disk is full.
   Result<bool> mark(const Node& file, const struct stat& st, const Gfid& gfid);
@@ -68,7 +74,8 @@ class Salvage {
 
  private:
   Result<bool> is_worth_keeping(const Node& file, const struct stat& st) const;
-  Result<Void> admit(const Node& file, const Gfid& gfid, const struct stat& st);
+  Result<Void> admit(const Node& file, const Gfid& gfid, const struct stat& st,
+                     bool is_rolled_back = false);
   Result<struct statvfs> measure() const;
   bool lacks(std::uint64_t wanted_bytes, double wanted_percent);
   void evict_for(std::uint64_t wanted_bytes, double wanted_percent);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/backend/file_copy.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 #include "xlators/storage/posix/options.h"
 #include "xlators/storage/posix/snapshots/heal_marks.h"
@@ -21,15 +22,10 @@ namespace ashlar::posix {
 /// One object on its way into the copy. Its attributes wait here until its content is complete,
 /// because adding content would change them.
 struct ObjectCopy {
-  struct Contents {
-    Descriptor source, copy;
-    std::uint64_t data_begin = 0, data_end = 0;  ///< A range of the source that has no hole.
-  };
-
   Gfid gfid;
   struct stat st{};
   XattrList xattrs;
-  Contents data, checksums;
+  CopiedContents data, checksums;
   bool is_complete = false;
   bool lacks_xattrs = false;  ///< They could not be listed, so it has only the essential ones.
 

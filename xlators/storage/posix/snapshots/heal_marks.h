@@ -11,11 +11,9 @@
 #include "core/dict.h"
 #include "xlators/storage/posix/backend/backend.h"
 
-/// Any thread.
-namespace ashlar::posix {
+/// Any thread.#include "xlators/storage/posix/backend/file_copy.h"
 
-/// In the order of the listing, in which they are known to fit on ext4.
-using XattrList = std::vector<std::pair<std::string, std::string>>;
+namespace ashlar::posix {
 
 /// What the brick would record about an object if the clients that have locked it died.
 struct HealMarks {

@@ -1,0 +1,75 @@
+// Decides what has become of the writes to a fragment that no client has synced. See
+// docs/internals/erasure-coding.md.
+#pragma once
+
+#include <cstdint>
+
+#include "core/keys.h"
+#include "protocol/recovery/write_epochs.h"
+#include "protocol/sync_mark.h"
+
+namespace ashlar {
+
+/// Bricks send these numbers to clients.
+enum class WriteState : std::uint8_t {
+  fresh = 0,         ///< They are in the cache, and no checkpoint has begun since the first.
+  cached = 1,        ///< At least the last one is only in the cache.
+  checkpointed = 2,  ///< They are on the disk.
+  /// They are on the disk, but only since the last checkpoint before a loss. Other bricks may have
+  /// lost them in the same event.
+  barely_checkpointed = 3,
+  unknown = 4,  ///< The brick may have lost something, but has no record of what.
+  lost = 5,     ///< They were in the cache when the brick lost it. The disk may have any of them.
+};
+
+inline bool is_in_cache(WriteState state) {
+  return state == WriteState::fresh || state == WriteState::cached;
+}
+inline bool is_on_disk(WriteState state) {
+  return state == WriteState::checkpointed || state == WriteState::barely_checkpointed;
+}
+
+/// Judges a mark of release 0.4.0 or earlier as that release would, since it has nothing but times.
+inline WriteState write_state_by_times(const SyncMark& mark, const WriteEpochs::TimedLoss& loss) {
+  if (loss.token != 0 && mark.token == loss.token) return WriteState::checkpointed;
+  const bool is_recent = loss.since_s != 0 && mark.last_write_s >= loss.since_s;
+  return is_recent ? WriteState::lost : WriteState::unknown;
+}
+
+/// `epochs` are those of the brick that has the mark.
+inline WriteState write_state(const SyncMark& mark, const WriteEpochs& epochs) {
+  if (!mark.stamp) {
+    // The brick has synced its file system before it began to count epochs.
+    if (mark.last_write_s == 0 || epochs.knows_all_losses()) return WriteState::checkpointed;
+    return write_state_by_times(mark, epochs.timed_loss);
+  }
+  const std::uint64_t epoch = mark.stamp->generation == epochs.generation ? mark.stamp->epoch : 0;
+  if (epoch == epochs.current && !mark.stamp->has_earlier_writes) return WriteState::fresh;
+  if (epoch >= epochs.first_unsynced) return WriteState::cached;
+  for (const WriteEpochs::Range& range : epochs.lost) {
+    if (range.begin <= epoch && epoch < range.end) return WriteState::lost;
+    if (epoch != 0 && epoch + 1 == range.begin) return WriteState::barely_checkpointed;
+  }
+  return epoch < epochs.first_known ? WriteState::unknown : WriteState::checkpointed;
+}
+
+/// An undo log that leads to the mark's base shows that a writer was interrupted while it replaced
+/// synced bytes. A comparison cannot prove those bytes right, so a brick that does not know its
+/// losses must not vouch for them.
+inline WriteState with_undo_log(WriteState state, const SyncMark& mark,
+                                const std::optional<SyncPoint>& logged) {
+  return state == WriteState::unknown && logged && logged == mark.base ? WriteState::lost : state;
+}
+
+namespace disperse_keys {
+
+/// The value of `atomic_writes` in the request of a client that reads `write_state`. Other clients
+/// get a sync mark with times that lead them to the same conclusion.
+inline constexpr std::int64_t reads_write_state = 2;
+/// In the reply, beside `sync_mark`: the WriteState.
+inline constexpr KeyName write_state{"ashlar.write-state"};
+/// In the reply, with the value 1: the brick may have lost even changes that it had synced.
+inline constexpr KeyName unknown_losses{"ashlar.unknown-losses"};
+
+}  // namespace disperse_keys
+}  // namespace ashlar

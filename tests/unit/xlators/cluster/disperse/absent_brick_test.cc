@@ -1,0 +1,202 @@
+// Enough bricks serve all synced data while the others stay away, and undo nothing that was
+// acknowledged with the help of those.
+#include "protocol/disperse_keys.h"
+#include "tests/unit/xlators/cluster/disperse/durability_scene.h"
+
+namespace ashlar::durability {
+namespace {
+
+class AbsentBrickTest : public GroupTest {};
+
+/// The client dies when `fop` has reached all bricks but `missed`.
+void die_during(Scene& scene, std::string_view fop, const std::vector<std::size_t>& missed) {
+  for (std::size_t brick = 0; brick < scene.group.size(); ++brick) {
+    Gate& gate = SimGroup::gate(*scene.graph, brick);
+    auto is_dead = std::make_shared<bool>(false);
+    gate.before = [=](std::string_view name) {
+      const bool was_dead = std::exchange(*is_dead, *is_dead || name == fop);
+      return was_dead || (name == fop && std::ranges::count(missed, brick) > 0) ? Errno::notconn
+                                                                                : Errno::ok;
+    };
+    gate.after = [=](std::string_view) { return *is_dead ? Errno::notconn : Errno::ok; };
+  }
+}
+
+bool change_mode(Scene& scene, std::uint32_t mode) {
+  Fsetattr change{.fd = scene.fd, .valid = setattr_valid::mode};
+  change.stbuf.mode = S_IFREG | mode;
+  return scene.client.send(change).has_value();
+}
+
+std::uint32_t mode_on(const Scene& scene, std::size_t brick) {
+  return static_cast<std::uint32_t>(std::filesystem::status(scene.path(brick)).permissions());
+}
+
+TEST_F(AbsentBrickTest, AHostDiesWithItsBricksAndAWriter) {
+  for (const SimGroup::Plan& plan : {small_group, large_group})
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+      Scene scene(group);
+      scene.content = scene.write(0, 4096);  // acknowledged, but not synced
+      die_during(scene, Write::name, {1});
+      EXPECT_FALSE(scene.client.write(scene.fd, 4096, noise(2048)));
+      for (std::size_t brick = plan.bricks - plan.redundancy; brick < plan.bricks; ++brick)
+        group.cut_power(brick);
+      scene.stop_client();
+      ASSERT_TRUE(read_anew(group) == scene.content);
+      group.start_all();
+      verify_and_heal(group);
+      expect_on_all_bricks(group, scene.content);
+    }));
+}
+
+TEST_F(AbsentBrickTest, AWriteThatATargetMissedStaysOnceItIsAcknowledgedOrSeen) {
+  for (const std::string_view event : {"acknowledged", "read", "looked up"})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      SCOPED_TRACE(event);
+      Scene scene(group, {{"background-heals", "0"}});
+      const std::string after = scene.content + std::string(216, '\0') + "new";
+      scene.fail(Write::name, 1, Errno::notconn);
+      if (event != "acknowledged") die_during(scene, Write::name, {1});
+      // The client dies before it unlocks.
+      for (const std::size_t brick : {0U, 2U})
+        SimGroup::gate(*scene.graph, brick).on_xdata = [](Dict& xdata) {
+          xdata.erase(disperse_keys::writes_committed);
+        };
+      EXPECT_EQ(scene.client.write(scene.fd, 9216, "new").has_value(), event == "acknowledged");
+      scene.stop_client();
+      if (event == "read") {
+        EXPECT_TRUE(read_anew(group) == after);
+      } else if (event == "looked up") {
+        auto graph = group.start_client({{"background-heals", "0"}});
+        settle();
+        EXPECT_EQ(GroupClient(*graph, 2).lookup("f").value().stat.size, after.size());
+        graph->stop();
+      }
+      group.stop(2);
+      EXPECT_FALSE(read_anew(group));
+      group.start(2);
+      EXPECT_TRUE(read_anew(group) == after);
+    }));
+}
+
+TEST_F(AbsentBrickTest, AnInterruptedSyncIsRolledBackUnlessALaterOneWasAcknowledged) {
+  for (const bool is_repeated : {false, true})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      const std::string after = scene.write(9216, 3000);
+      die_during(scene, Fsync::name, {1});
+      EXPECT_FALSE(scene.sync());
+      scene.stop_client();
+      group.cut_power(1);
+      if (is_repeated) {
+        auto graph = group.start_client();
+        GroupClient client(*graph, 2);
+        settle();
+        EXPECT_TRUE(client.send(Fsync{.fd = open_file(client, "f"), .datasync = 1}));
+        graph->stop();
+      }
+      scene.cut_power_of_all();
+      group.start(0);
+      group.start(1);
+      EXPECT_TRUE(read_anew(group).value_or("error") == (is_repeated ? "error" : scene.content));
+      group.start(2);
+      verify_and_heal(group);
+      expect_on_all_bricks(group, is_repeated ? after : scene.content);
+    }));
+}
+
+/// Brick 1 loses power before its checkpoint, and the others just after theirs or much later.
+TEST_F(AbsentBrickTest, ARollbackWaitsForABrickOnlyIfTheWritesAreOld) {
+  for (const bool is_old : {false, true})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      const std::string after = scene.write(9216, 3000);
+      scene.stop_client();
+      group.cut_power(1);
+      this_fiber::sleep_for(is_old ? 130s : 70s);
+      scene.cut_power_of_all();
+      group.start(0);
+      group.start(1);
+      EXPECT_TRUE(read_anew(group).value_or("error") == (is_old ? "error" : scene.content));
+      group.start(2);
+      EXPECT_TRUE(read_anew(group) == (is_old ? after : scene.content));
+    }));
+}
+
+TEST_F(AbsentBrickTest, ARollbackDoesNotWaitForABrickThatWasNotSentTheWrites) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(2);
+    settle();
+    scene.write(9216, 3000);
+    scene.stop_client();
+    group.cut_power(1);
+    group.start(1);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
+TEST_F(AbsentBrickTest, ACheckpointedFileSurvivesTheLossOfAVersionThatChangedNoData) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.content = scene.write(9216, 3000);
+    group.stop(2);
+    this_fiber::sleep_for(130s);
+    const Image before = Image::of(scene.path(1));
+    ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = scene.content.size()}));
+    scene.stop_client();
+    scene.cut_power_of_all();
+    before.restore_xattrs(scene.path(1));
+    group.start(0);
+    group.start(1);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
+TEST_F(AbsentBrickTest, ABrickThatHasLostOrMissedAttributesGetsThemFromOneOther) {
+  for (const bool has_missed : {false, true})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      group.stop(has_missed ? 1 : 2);
+      settle();
+      ASSERT_TRUE(change_mode(scene, 0600));
+      scene.stop_client();
+      group.stop_all();
+      if (!has_missed) scene.cut_power_of_all();
+      scene.synced[1].restore_xattrs(scene.path(1));
+      ASSERT_EQ(::chmod(scene.path(1).c_str(), 0644), 0);
+      group.start(0);
+      group.start(1);
+      EXPECT_TRUE(read_anew(group) == scene.content);
+      EXPECT_EQ(mode_on(scene, 1), 0600U);
+    }));
+}
+
+/// Only brick 0 keeps many unsynced steps of the version, and is away during the next change.
+TEST_F(AbsentBrickTest, TheHighestVersionDoesNotOverrideALaterSyncedChange) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    group.stop(2);
+    settle();
+    ASSERT_TRUE(change_mode(scene, 0666));
+    settle();
+    scene.cut_power_of_all();
+    Image ahead = Image::of(scene.path(0));
+    ++ahead.xattrs["trusted.ec.version"][10];
+    ahead.restore_xattrs(scene.path(0));
+    scene.synced[1].restore_xattrs(scene.path(1));
+    group.start(1);
+    group.start(2);
+    settle();
+    ASSERT_TRUE(change_mode(scene, 0600));
+    scene.stop_client();
+    group.stop(2);
+    group.start(0);
+    EXPECT_TRUE(read_anew(group) == scene.content);
+    EXPECT_EQ(mode_on(scene, 0), 0600U);
+    EXPECT_EQ(mode_on(scene, 1), 0600U);
+  }));
+}
+
+}  // namespace
+}  // namespace ashlar::durability

@@ -1,0 +1,209 @@
+// A rollback discards only writes that a brick had in its cache, and salvage keeps them.
+#include "protocol/disperse/write_state.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/recovery/record.h"
+#include "tests/unit/xlators/cluster/disperse/durability_scene.h"
+
+namespace ashlar::durability {
+namespace {
+
+class WriteEpochsTest : public GroupTest {};
+
+constexpr const char* record_name = ".glusterfs/indices/recovery";
+
+/// Makes the client look like one of release 0.4.0, which judges fragments by their times.
+Result<std::string> read_as_older_client(SimGroup& group, const std::string& name) {
+  auto graph = group.start_client({{"background-heals", "0"}});
+  for (std::size_t brick = 0; brick < group.size(); ++brick) {
+    SimGroup::gate(*graph, brick).on_xdata = [](Dict& xdata) {
+      for (const auto& [key, value] : Dict(xdata))
+        if (key.text().ends_with(disperse_keys::atomic_writes.text)) xdata.set_int(key, 1);
+    };
+    SimGroup::gate(*graph, brick).on_reply = [](Dict& xdata) {
+      for (const auto& [key, value] : xdata)
+        EXPECT_FALSE(key.text().ends_with(disperse_keys::write_state.text));
+    };
+  }
+  this_fiber::sleep_for(1s);
+  Result<std::string> content = GroupClient(*graph, 2).content(name);
+  graph->stop();
+  return content;
+}
+
+TEST(WriteEpochs, FitInTheRecordAndNeverMergeLosses) {
+  RecoveryRecord record{
+      .checkpoint_s = 1'800'000'000, .token = INT64_MAX, .mount = std::string(100, 'm')};
+  WriteEpochs& epochs = record.epochs;
+  epochs.generation = WriteEpochs::generation_max;
+  epochs.timed_loss = {1'800'000'000, INT64_MAX};
+  for (std::uint64_t loss = 1; loss <= 20; ++loss) {
+    epochs.first_unsynced = epochs.current = loss * 500'000;
+    epochs.skip_used();
+    epochs.lose_unsynced();
+  }
+  const WriteEpochs read =
+      RecoveryRecord::decode(record.encode()).value_or(RecoveryRecord{}).epochs;
+  EXPECT_EQ(read.encode(), epochs.encode());
+  const auto state = [&](std::uint64_t epoch) {
+    const SyncMark mark{.base = SyncPoint{.version = 1},
+                        .synced = {},
+                        .stamp = WriteStamp{read.generation, epoch},
+                        .left_behind = 0};
+    EXPECT_LE(mark.encode().size(), 13U);
+    EXPECT_EQ(SyncMark::decode(mark.encode()), mark);
+    return write_state(mark, read);
+  };
+  EXPECT_EQ(state(500'000), WriteState::unknown);
+  EXPECT_EQ(state(4'999'998), WriteState::checkpointed);
+  EXPECT_EQ(state(4'999'999), WriteState::barely_checkpointed);
+  EXPECT_EQ(state(5'000'002), WriteState::lost);
+  EXPECT_EQ(state(read.current), WriteState::fresh);
+}
+
+TEST_F(WriteEpochsTest, ASecondPowerLossCostsOnlyTheLastWritesWhileADiskIsDead) {
+  for (const auto read : {read_anew, read_as_older_client})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      for (const std::string round : {"1", "2"}) {
+        make_file(scene.client, "old" + round, scene.content);
+        this_fiber::sleep_for(70s);
+        make_file(scene.client, "new" + round, scene.content);
+        scene.cut_power_of_all();
+        put_data(scene.path(0, "new" + round), noise(scene.synced[0].data.size()));
+        group.start(0);
+        group.start(1);
+        settle();
+      }
+      for (const std::string round : {"1", "2"}) {
+        EXPECT_TRUE(read(group, "old" + round) == scene.content) << round;
+        EXPECT_TRUE(read(group, "new" + round) == "") << round;
+      }
+    }));
+}
+
+TEST_F(WriteEpochsTest, NeitherAWrongTimeNorAnUnreadableRecordCausesARollback) {
+  for (const bool is_readable : {true, false})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      make_file(scene.client, "old", scene.content);
+      this_fiber::sleep_for(70s);
+      scene.cut_power_of_all();
+      scene.stop_client();
+      for (std::size_t brick = 0; brick < group.size(); ++brick) {
+        const std::string path = scene.path(brick, record_name);
+        RecoveryRecord record =
+            read_recovery_record(AT_FDCWD, path.c_str()).value_or(RecoveryRecord{});
+        record.checkpoint_s -= std::chrono::seconds(30 * 24h).count();
+        put_data(path, is_readable ? record.encode() : "");
+      }
+      group.start_all();
+      verify_and_heal(group);
+      EXPECT_TRUE(read_anew(group, "old") == scene.content);
+    }));
+}
+
+TEST_F(WriteEpochsTest, InconsistentFragmentsAreRolledBackOnlyIfTheirWritesMayBeLost) {
+  for (const bool has_records : {true, false})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      scene.write(9216, 2048);
+      this_fiber::sleep_for(70s);
+      scene.cut_power_of_all();
+      scene.stop_client();
+      const Image intact = Image::of(scene.path(1));
+      lose(scene.path(0), scene.synced[0], Loss::data_as_zeros);
+      for (std::size_t brick = 0; brick < group.size() && !has_records; ++brick)
+        put_data(scene.path(brick, record_name), "");
+      group.start_all();
+      auto daemon = start_daemon(group);
+      this_fiber::sleep_for(12s);
+      daemon->stop();
+      EXPECT_TRUE(read_anew(group).value_or("error") == (has_records ? "error" : scene.content));
+      EXPECT_EQ(Image::of(scene.path(1)).data == intact.data, has_records);
+    }));
+}
+
+TEST_F(WriteEpochsTest, AnAppendAfterACheckpointIsRolledBackOnlyToThatCheckpoint) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    this_fiber::sleep_for(48s);
+    scene.content = scene.write(9216, 300);
+    this_fiber::sleep_for(15s);
+    scene.write(9516, 300);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    group.start_all();
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
+/// Release 0.4.0 has left the bricks unverified since the time 2000, with the token 7.
+TEST_F(WriteEpochsTest, MarksWithTimesKeepTheirMeaningThroughALaterPowerLoss) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    const std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> times_and_tokens = {
+        {"before", {1000, 0}}, {"during", {2010, 0}}, {"after", {3000, 7}}};
+    for (const auto& [name, written] : times_and_tokens)
+      make_file(scene.client, name, scene.content);
+    scene.stop_client();
+    group.stop_all();
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      std::string record =
+          "version 1\ncheckpoint 2000\nunverified 1\ntoken 7\nstopped 1\nmount -\n";
+      record.resize(RecoveryRecord::file_bytes, ' ');
+      put_data(scene.path(brick, record_name), record);
+      for (const auto& [name, written] : times_and_tokens) {
+        const SyncMark mark{.base = SyncPoint{.version = 1},
+                            .synced = {},
+                            .token = written.second,
+                            .first_write_s = written.first,
+                            .last_write_s = written.first};
+        Image{.xattrs = {{"trusted.ec.synced", mark.encode()}}}.restore_xattrs(
+            scene.path(brick, name));
+      }
+    }
+    group.start_all();
+    scene.cut_power_of_all();
+    group.start_all();
+    for (const auto& [name, written] : times_and_tokens)
+      EXPECT_TRUE(read_anew(group, name) == (name == "during" ? "" : scene.content)) << name;
+  }));
+}
+
+TEST_F(WriteEpochsTest, ABrickTakesNoWriteUntilItHasStoredItsRecord) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      std::filesystem::remove(scene.path(brick, record_name));
+      std::filesystem::create_directory(scene.path(brick, record_name));
+    }
+    this_fiber::sleep_for(70s);
+    const auto refused = scene.client.write(scene.fd, 0, "new");
+    EXPECT_TRUE(!refused && refused.error() == Errno::nospc);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      std::filesystem::remove(scene.path(brick, record_name));
+    EXPECT_TRUE(scene.client.write(scene.fd, 0, "new"));
+  }));
+}
+
+TEST_F(WriteEpochsTest, SalvageKeepsTheFragmentsFromBeforeARollback) {
+  for (const std::size_t offset : {100U, 9216U})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      scene.write(offset, 3000);
+      scene.cut_power_of_all();
+      scene.stop_client();
+      Image before = Image::of(scene.path(1));
+      before.xattrs["trusted.ec.synced"].clear();
+      group.start_all();
+      ASSERT_TRUE(read_anew(group) == scene.content);
+      const std::string salvage = scene.path(1, ".glusterfs/salvage/");
+      const auto names = list_directory(salvage).value_or(std::vector<std::string>());
+      ASSERT_EQ(names.size(), 1U);
+      EXPECT_TRUE(Image::of(salvage + names[0]).data == before.data);
+      EXPECT_EQ(Image::of(salvage + names[0]).xattrs, before.xattrs);
+    }));
+}
+
+}  // namespace
+}  // namespace ashlar::durability

@@ -1,0 +1,124 @@
+// Serves the requests of cluster/disperse that come with an xattrop, and receives the write epochs.
+#include "xlators/storage/posix/fragments/requests.h"
+
+#include <mutex>
+#include <sstream>
+
+#include "protocol/disperse/left_behind.h"
+#include "protocol/disperse/write_state.h"
+#include "protocol/disperse_keys.h"
+#include "protocol/encoding/big_endian.h"
+#include "protocol/recovery_keys.h"
+#include "xlators/storage/posix/fragments/last_change.h"
+
+namespace ashlar::posix {
+namespace {
+
+constexpr const char* left_behind_name = disperse_keys::left_behind_xattr.text.data();
+
+/// A full disk must not keep the version from rising. Without the xattr, recovery assumes that the
+/// change has left behind every brick with a lower version.
+Result<Void> store_left_behind(const Node& node, std::uint64_t bricks) {
+  if (bricks != 0 && node.set_xattr(left_behind_name, to_big_endian(bricks, 4), 0) == Errno::ok)
+    return Void{};
+  const Errno removed = node.remove_xattr(left_behind_name);
+  if (removed != Errno::ok && removed != Errno::nodata) return fail(removed);
+  return Void{};
+}
+
+Result<Void> prepare_version_change(const Brick& brick, const Target& target, std::string_view step,
+                                    const Dict& xdata) {
+  const std::uint64_t targets = targets_in(xdata);
+  const std::optional<std::uint64_t> left_behind = left_behind_in(xdata);
+  if ((targets == 0 && !left_behind) || step.size() != sizeof(ChangeRecord::Version)) return Void{};
+  if (from_big_endian(step.substr(0, 8)) != 0 && S_ISREG(target.before().st_mode))
+    TRY_VOID(mark_checkpointed_state(brick, target.gfid(), target.node()));
+  if (from_big_endian(step.substr(8)) != 0)
+    TRY_VOID(store_left_behind(target.node(), left_behind.value_or(0)));
+  if (targets != 0) record_version_change(brick, target.gfid(), target.node(), step, targets);
+  return Void{};
+}
+
+/// Returns a mark from whose times and token a client of release 0.4.0 or earlier concludes that
+/// the writes are in `state`.
+Result<SyncMark> mark_with_times(const Node& file, SyncMark mark, WriteState state,
+                                 std::uint64_t token, std::uint64_t now_s) {
+  constexpr std::uint64_t after_any_checkpoint_s = INT64_MAX;
+  mark.stamp.reset();
+  mark.token = state == WriteState::lost ? 0 : token;
+  mark.first_write_s = state == WriteState::fresh ? now_s : 0;
+  mark.last_write_s = is_in_cache(state) ? now_s : 0;
+  if (state == WriteState::lost) {
+    mark.last_write_s = after_any_checkpoint_s;
+  } else if (token != 0 && !is_in_cache(state) && !mark.synced) {
+    TRY(mark.synced, read_current_point(file));
+  }
+  return mark;
+}
+
+Result<Void> describe_fragment(const Brick& brick, const Target& target, const Dict& request,
+                               std::uint64_t now_s, Dict& reply) {
+  reply.set_int(disperse_keys::fragment_length, target.before().st_size);
+  reply.set_uint(disperse_keys::brick_time, now_s);
+  TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(target.gfid()));
+  if (logged) reply.set_bytes(disperse_keys::undo_base, logged->encode());
+  TRY(const std::optional<SyncMark> stored, read_sync_mark(target.node()));
+  if (!stored) return Void{};
+  SyncMark mark = *stored;
+  const auto known = brick.fragment_epochs().get();
+  const WriteState state = with_undo_log(write_state(mark, known->epochs), mark, logged);
+  if (request.get_int(disperse_keys::atomic_writes) >= disperse_keys::reads_write_state) {
+    reply.set_uint(disperse_keys::write_state, std::to_underlying(state));
+  } else {
+    TRY(mark, mark_with_times(target.node(), mark, state, known->token, now_s));
+  }
+  reply.set_bytes(disperse_keys::sync_mark, mark.encode());
+  return Void{};
+}
+
+}  // namespace
+
+Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
+                              const Dict& xdata) {
+  if (const auto step = counters.get_bytes(disperse_keys::version)) {
+    TRY_VOID(prepare_version_change(brick, target, *step, xdata));
+  } else if (const auto bricks = left_behind_in(xdata); bricks && !has_sync_request(xdata)) {
+    TRY_VOID(*bricks == 0 ? store_left_behind(target.node(), 0)
+                          : add_left_behind(target.node(), *bricks));
+    remove_change_record(brick, target.gfid());
+  }
+  if (xdata.contains(disperse_keys::rebuilt))
+    TRY_VOID(forget_sync_mark(brick, target.gfid(), target.node()));
+  if (!xdata.contains(disperse_keys::writes_committed)) return Void{};
+  remove_change_record(brick, target.gfid());
+  return drop_obsolete_undo_log(brick, target.gfid(), target.node());
+}
+
+Result<Void> describe_last_change(const Brick& brick, const Target& target, const Dict& request,
+                                  std::int64_t now_s, Dict& reply) {
+  reply.set_int(disperse_keys::atomic_writes, 1);
+  reply.set_int(write_ranges::supported, 1);
+  if (!brick.fragment_epochs().get()->epochs.knows_all_losses())
+    reply.set_int(disperse_keys::unknown_losses, 1);
+  const std::lock_guard lock(target.object().update);
+  if (const auto targets = last_targets(brick, target.gfid(), target.node()))
+    reply.set_uint(disperse_keys::last_targets, *targets);
+  if (!S_ISREG(target.before().st_mode)) return Void{};
+  return describe_fragment(brick, target, request, static_cast<std::uint64_t>(now_s), reply);
+}
+
+/// Returns when all changes that may have read the earlier state have ended, so that a sync which
+/// follows covers the earlier epochs. Later changes do not wait. Suspends.
+Result<Ipc::Reply> Posix::set_write_epochs(const Dict& xdata) {
+  std::istringstream words(std::string(xdata.get_text(recovery_keys::since).value_or("")));
+  std::optional<WriteEpochs> epochs = WriteEpochs::decode(words);
+  if (!epochs) return raise(Errno::inval, "the request has no valid write epochs");
+  brick_->fragment_epochs().set(
+      {.epochs = *std::move(epochs),
+       .is_stored = xdata.contains(recovery_keys::checkpoint),
+       .token = static_cast<std::uint64_t>(xdata.get_int(recovery_keys::token).value_or(0))});
+  std::exchange(stamped_changes_, std::make_unique<Gate>())->close();
+  return Ipc::Reply{};
+}
+
+}  // namespace ashlar::posix
