@@ -1,6 +1,7 @@
 #include "tests/sim/cluster.h"
 
 #include <filesystem>
+#include <mutex>
 #include <ranges>
 
 #include "core/reached.h"
@@ -135,16 +136,20 @@ void Cluster::audit_cached_name(const Xlator& cache, const Gfid& directory) {
   if (are_clients_apart) reached("a cache answers while the clients reach different bricks");
 }
 
-/// All from `first` on. The mode of their roots matters only where they check permissions.
+/// The mode of the root matters only where bricks check permissions.
+void Cluster::prepare_disk(std::size_t brick, unsigned root_mode) {
+  Brick& one = *bricks_[brick];
+  check(one.directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
+  if (shape().is_unprivileged)
+    std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
+  if (!shape().has_disk_faults()) return;
+  one.file_system = std::make_unique<FileSystem>(path(brick), streams_.disks.fork());
+  one.file_system->has_mount_identity = !shape().lacks_mount_identity;
+}
+
+/// All from `first` on.
 void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
-  for (std::size_t brick = first; brick < bricks_.size(); ++brick) {
-    check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
-    if (shape().is_unprivileged)
-      std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
-    if (shape().has_disk_faults())
-      bricks_[brick]->file_system =
-          std::make_unique<FileSystem>(path(brick), streams_.disks.fork());
-  }
+  for (std::size_t brick = first; brick < bricks_.size(); ++brick) prepare_disk(brick, root_mode);
   // A start suspends, and a fault may then strike any of the disks.
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
 }
@@ -191,10 +196,34 @@ void Cluster::cut_power(std::size_t brick) {
   one.file_system->cut_power();
   stop_graph(brick);
   one.file_system->restore_power();
-  ++one.boot;
+  begin_boot(one);
+  one.changing.unlock();
+}
+
+void Cluster::begin_boot(Brick& brick) {
+  ++brick.boot;
   // Bricks honor the leases of an earlier process only within one boot. A reboot outlasts them.
   if (shape().has_delegations()) this_fiber::sleep_for(delegation::lease_time);
-  one.changing.unlock();
+}
+
+void Cluster::stop_brick(std::size_t brick) {
+  Brick& one = *bricks_[brick];
+  const std::lock_guard turn(one.changing);
+  if (!one.graph) return;
+  GraphSpec spec = one.graph->spec();
+  std::ranges::find(spec, "vol-index", &XlatorSpec::name)->options["record-clean-stop"] = "on";
+  check(one.graph->reconfigure(spec).value_or(false), "a brick accepts record-clean-stop");
+  one.is_serving = false;
+  network.refuse(host(brick), true);
+  network.cut(host(brick));
+  one.graph->stop();
+  one.graph.reset();
+  network.refuse(host(brick), false);
+}
+
+void Cluster::reboot(std::size_t brick) {
+  check(file_system(brick).sync_all() == 0, "an unmount writes everything back");
+  begin_boot(*bricks_[brick]);
 }
 
 void Cluster::with_running_brick(std::size_t brick, const std::function<void(Graph&)>& use) {
@@ -232,16 +261,35 @@ bool Cluster::renew_brick(std::size_t brick) {
   check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
   start_brick(brick);
   if (shape().is_dispersed()) return true;
-  const Using process(clients_.front());
   constexpr int attempts_max = 20;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     this_fiber::sleep_for(1s);
-    Call call{.pid = pids::add_replica_mount};
-    Setxattr mark{.loc = Loc::of(process->graph()->inodes().root())};
-    mark.dict.set_text(DictKey("trusted.replace-brick"), Volume::child(brick));
-    if (process->graph()->top().fop(call, mark)) return true;
+    if (blame_new_brick(brick)) return true;
   }
   return false;
+}
+
+Result<Void> Cluster::blame_new_brick(std::size_t brick) {
+  const Using process(clients_.front());
+  Call call{.pid = pids::add_replica_mount};
+  Setxattr mark{.loc = Loc::of(process->graph()->inodes().root())};
+  mark.dict.set_text(DictKey("trusted.replace-brick"), Volume::child(brick));
+  TRY_VOID(process->graph()->top().fop(call, mark));
+  return Void{};
+}
+
+Result<Void> Cluster::replace_disk(std::size_t brick) {
+  bricks_[brick]->file_system.reset();
+  std::filesystem::remove_all(path(brick));
+  std::filesystem::create_directory(path(brick));
+  prepare_disk(brick, 0755);
+  begin_boot(*bricks_[brick]);
+  if (shape().is_dispersed()) return Void{};
+  constexpr std::array<char, 12> counters = {0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1};
+  const std::string own = "trusted.afr." + Volume::child(brick);
+  check(::setxattr(path(brick).c_str(), own.c_str(), counters.data(), counters.size(), 0) == 0,
+        "a new brick blames itself");
+  return blame_new_brick(brick);
 }
 
 std::size_t Cluster::locks(std::size_t brick) const {
@@ -340,8 +388,12 @@ void Cluster::end(const Processes& processes) {
 
 void Cluster::crash(Process& process) {
   if (process.is_killed) return;
-  const std::shared_ptr<Process> old = process.shared_from_this();
   kill(process);
+  restart(process);
+}
+
+void Cluster::restart(Process& process) {
+  const std::shared_ptr<Process> old = process.shared_from_this();
   if (old != daemon_ && std::ranges::count(clients_, old) == 0) return;
   renewing_.lock();
   const std::shared_ptr<Process> fresh =

@@ -65,6 +65,12 @@ class Cluster {
   void start_brick(std::size_t brick);
   /// Kills the brick and discards what it has not made durable. Only for kinds with disk faults.
   void cut_power(std::size_t brick);
+  /// Stops the brick cleanly, as SIGTERM does.
+  void stop_brick(std::size_t brick);
+  /// The server of a brick that is not running unmounts its disk cleanly, and boots.
+  void reboot(std::size_t brick);
+  /// Gives a brick that is not running an empty disk, and prepares its heal as replace-brick does.
+  Result<Void> replace_disk(std::size_t brick);
   /// Only for kinds with disk faults.
   FileSystem& file_system(std::size_t brick) { return *bricks_[brick]->file_system; }
   /// Whether the brick has lost power and self-heal has not yet compared it with its peers. Suspends.
@@ -88,6 +94,8 @@ class Cluster {
   std::shared_ptr<Process> client(std::size_t number) const { return clients_[number]; }
   /// As kill -9. A client or the self-heal daemon is started again.
   void crash(Process& process);
+  /// Replaces a client or the self-heal daemon after kill().
+  void restart(Process& process);
   /// Null on a volume without redundancy.
   std::shared_ptr<Process> daemon() const { return daemon_; }
 
@@ -182,6 +190,9 @@ class Cluster {
   void audit_cached_name(const Xlator& cache, const Gfid& directory);
   void disconnect(std::size_t brick);
   void stop_graph(std::size_t brick);
+  void begin_boot(Brick& brick);
+  void prepare_disk(std::size_t brick, unsigned root_mode);
+  Result<Void> blame_new_brick(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
   GraphSpec brick_spec(std::size_t brick) const;
   GraphSpec process_spec(const Process& process) const;

@@ -30,6 +30,8 @@ class Symptom(NamedTuple):
 SYMPTOMS = (
     Symptom("abort", r"^it ends with|^it takes over", UNKNOWN),
     Symptom("acknowledged-loss", r"an acknowledged|which was synced|removal was synced", "loss"),
+    Symptom("broken-promise", r"has lost (data|an? [a-z ]+) that", "loss"),
+    Symptom("unavailable-after-outage", r"^enough bricks are up", "error"),
     Symptom("lost-with-set", r"is lost with group", "loss", "migration"),
     Symptom("lost-object", r"has lost all its names|is lost\b|no client sees it", "loss"),
     Symptom("both-names", r"has both names", "wrong"),

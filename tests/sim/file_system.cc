@@ -207,6 +207,7 @@ int FileSystem::sync_all() {
     file.needs_commit = false;
   }
   commit_journal();
+  if (this_fiber::exists()) synced_at_ = Lane::current().now();
   return 0;
 }
 
@@ -227,6 +228,11 @@ void FileSystem::before_metadata_change() {
 void FileSystem::commit_journal() {
   if (!committed_) return;
   if (on_commit) on_commit();
+  committed_ = snapshot();
+}
+
+TreeImage FileSystem::snapshot() {
+  const OwnCalls own;
   TreeImage image = TreeImage::of(brick_);
   // In the order of the names, because inode numbers differ from run to run.
   std::map<ino_t, TreeImage::Node> left = std::exchange(image.nodes, {});
@@ -239,7 +245,7 @@ void FileSystem::commit_journal() {
     }
     image.nodes.insert(std::move(node));
   }
-  committed_ = std::move(image);
+  return image;
 }
 
 /// Returns the content after the kernel has written back none, all or some of the cached changes.
@@ -272,14 +278,18 @@ void FileSystem::cut_power() {
 }
 
 void FileSystem::restore_power() {
-  const OwnCalls own;
   const std::optional<TreeImage> image = std::exchange(survived_, std::nullopt);
   check(image.has_value(), "the power was cut before it is restored");
+  restore(*image);
+}
+
+void FileSystem::restore(const TreeImage& image) {
+  const OwnCalls own;
   forget_files();
   committed_.reset();
-  image->write_to(brick_);
-  for (const auto& [name, ino] : image->names) {
-    const TreeImage::Node& node = image->nodes.at(ino);
+  image.write_to(brick_);
+  for (const auto& [name, ino] : image.names) {
+    const TreeImage::Node& node = image.nodes.at(ino);
     if (!S_ISREG(node.st.st_mode)) continue;
     File& file = *file_at(brick_ + name);
     file.durable = node.data;

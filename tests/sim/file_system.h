@@ -56,6 +56,15 @@ class FileSystem {
   /// Replaces the directory with what has survived. The brick must have stopped.
   void restore_power();
 
+  /// When syncfs last succeeded, on the lane's clock.
+  Nanos synced_at() const { return synced_at_; }
+  /// Returns what a power loss right after a commit of the journal might leave.
+  TreeImage snapshot();
+  /// Replaces the directory with the image, all of which is durable. The brick must have stopped.
+  void restore(const TreeImage& image);
+  /// If this is false, the kernel tells nothing that identifies the mount.
+  bool has_mount_identity = true;
+
   // --- For system_calls.cc ---
 
   /// Returns the file system that holds the descriptor or the path. Returns null if there is none,
@@ -97,6 +106,7 @@ class FileSystem {
   RandomStream random_;
   Errors errors_;
   std::optional<Nanos> discarded_at_;
+  Nanos synced_at_{0};
   std::map<ino_t, File> files_;
   std::map<int, int> unreported_;  ///< For each descriptor, the errno of its next sync.
   /// The state after a power loss at this moment; present while one is expected.

@@ -1,4 +1,4 @@
-// The two courses that a history can take, and the wait for self-heal that both use.
+// The courses that a history can take, and the wait for self-heal that they use.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,9 @@ void test_against_model(Cluster& cluster);
 
 /// For the guarantee `durability`: any disks fail, and what was synced must survive.
 void test_durability(Cluster& cluster);
+
+/// For the guarantee `outages`: servers fail and stay away, and the others must serve everything.
+void test_outages(Cluster& cluster);
 
 /// After this time a change precedes the bricks' checkpoints by more than the margin of recovery.
 inline constexpr Nanos aging_time = std::chrono::seconds(190);

@@ -18,6 +18,8 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
+  'outages/inspection.cc', 'outages/outage_history.cc', 'outages/promised_tree.cc', 'outages/rack.cc',
+  'outages/tree_user.cc',
   'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],

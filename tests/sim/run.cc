@@ -62,6 +62,8 @@ void run_history(Cluster& cluster) {
     });
   if (cluster.shape().guarantee == Guarantee::durability)
     test_durability(cluster);
+  else if (cluster.shape().guarantee == Guarantee::outages)
+    test_outages(cluster);
   else
     test_against_model(cluster);
   reader.close();

@@ -40,10 +40,17 @@ struct Feature {
 };
 
 bool can_delegate(const Shape& shape) { return !shape.is_striped; }
-bool uses_model(const Shape& shape) { return shape.guarantee != Guarantee::durability; }
+bool has_outages(const Shape& shape) { return shape.guarantee == Guarantee::outages; }
+bool can_have_outages(const Shape& shape) { return shape.replica > 2 && !shape.has_classes; }
+/// An arbiter and one unverified brick serve nothing (docs/reference/durability.md).
+bool can_lose_servers(const Shape& shape) { return has_outages(shape) && !shape.has_arbiter; }
+bool uses_model(const Shape& shape) {
+  return shape.guarantee != Guarantee::durability && !has_outages(shape);
+}
 
 constexpr std::array features = {
-    Feature{"rebalance", &Shape::grows, 50, [](const Shape& shape) { return shape.groups > 1; }},
+    Feature{"rebalance", &Shape::grows, 50,
+            [](const Shape& shape) { return shape.groups > 1 && !has_outages(shape); }},
     Feature{"shares", &Shape::has_shares, 25,
             [](const Shape& shape) { return shape.grows && !shape.has_classes; }},
     Feature{"shard", &Shape::is_sharded, 25, [](const Shape& shape) { return !shape.is_striped; }},
@@ -51,7 +58,8 @@ constexpr std::array features = {
     Feature{"caches", &Shape::has_caches, 60},
     Feature{"write", &Shape::has_write_delegations, 15,
             [](const Shape& shape) {
-              return can_delegate(shape) && !shape.is_sharded && !shape.has_quota;
+              return can_delegate(shape) && !shape.is_sharded && !shape.has_quota &&
+                     !has_outages(shape);
             }},
     Feature{"read", &Shape::has_read_delegations, 60,
             [](const Shape& shape) { return can_delegate(shape) && !shape.has_write_delegations; }},
@@ -61,10 +69,12 @@ constexpr std::array features = {
                      !shape.has_write_delegations;
             }},
     Feature{"bin", &Shape::has_bin, 15},
-    Feature{"journal", &Shape::has_journal, 15},
+    Feature{"journal", &Shape::has_journal, 15,
+            [](const Shape& shape) { return !has_outages(shape); }},
     Feature{"bitrot", &Shape::has_bitrot, 25},
     Feature{"links", &Shape::has_links, 50},
-    Feature{"clone", &Shape::has_clones, 20, [](const Shape& shape) { return !shape.is_striped; }},
+    Feature{"clone", &Shape::has_clones, 20,
+            [](const Shape& shape) { return !shape.is_striped && !has_outages(shape); }},
     Feature{"user", &Shape::is_unprivileged, 30},
     Feature{"race", &Shape::has_races, 25, uses_model},
     Feature{"check", &Shape::has_check, 10,
@@ -74,17 +84,27 @@ constexpr std::array features = {
               return !shape.has_disk_faults() && shape.spares_any_brick() && !shape.grows;
             }},
     Feature{"network", &Shape::has_network_faults, 85,
-            [](const Shape& shape) { return shape.has_disk_faults(); }},
+            [](const Shape& shape) { return shape.has_disk_faults() && !has_outages(shape); }},
     Feature{"sync-points", &Shape::fails_after_sync, 15,
-            [](const Shape& shape) { return !uses_model(shape); }},
+            [](const Shape& shape) { return shape.guarantee == Guarantee::durability; }},
     Feature{"delays", &Shape::has_delays, 25, uses_model},
     Feature{"mid-fop", &Shape::dies_within_fops, 5,
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
     Feature{"no-space", &Shape::lacks_space, 5,
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
     Feature{"classic", &Shape::is_classic, 15,
-            [](const Shape& shape) { return shape.has_redundancy() && !shape.has_thin_arbiter; }},
+            [](const Shape& shape) {
+              return shape.has_redundancy() && !shape.has_thin_arbiter && !has_outages(shape);
+            }},
     Feature{"defaults", &Shape::has_default_options, 0},
+    Feature{"away", &Shape::has_absences, 60, can_lose_servers},
+    Feature{"host", &Shape::has_shared_hosts, 40, can_lose_servers},
+    Feature{"again", &Shape::interrupts_recovery, 40, has_outages},
+    Feature{"clocks", &Shape::has_wrong_clocks, 30, has_outages},
+    Feature{"revert", &Shape::has_reverts, 30, has_outages},
+    Feature{"full", &Shape::has_full_disks, 30, has_outages},
+    Feature{"kills", &Shape::has_killed_bricks, 40, has_outages},
+    Feature{"no-mount-id", &Shape::lacks_mount_identity, 20, has_outages},
 };
 
 std::unexpected<Error> bad_name(std::string text) {
@@ -121,9 +141,13 @@ Result<Shape> parse_shape(std::string_view name) {
     shape.guarantee = Guarantee::durability;
   else if (guarantee == "redundancy" && shape.has_redundancy())
     shape.guarantee = Guarantee::redundancy;
+  else if (guarantee == "outages" && can_have_outages(shape))
+    shape.guarantee = Guarantee::outages;
   else if (!guarantee.empty())
-    return bad_name(fmt::format(
-        "{}: write +durability, or +redundancy if the layout is replicated or dispersed", name));
+    return bad_name(
+        fmt::format("{}: write +durability, +redundancy if the layout is replicated or dispersed, "
+                    "or +outages if its sets are alike and have three or more bricks",
+                    name));
   std::vector<std::string_view> wanted;
   while (!rest.empty()) wanted.push_back(take_word(rest, ','));
   for (const Feature& feature : features) {

@@ -20,6 +20,9 @@ enum class Guarantee : std::uint8_t {
   redundancy,
   /// Any number of disks lose power or return errors. What a sync has acknowledged is not lost.
   durability,
+  /// Whole servers lose power, reboot or stay away. The others serve what a sync, a checkpoint or a
+  /// clean stop has covered, and renames stay atomic.
+  outages,
 };
 
 /// The configuration of a history. shape.cc has the names of the layouts and features.
@@ -71,6 +74,16 @@ struct Shape {
   bool fails_after_sync = false;
   bool dies_within_fops = false;  ///< Bricks also die between two system calls.
   bool lacks_space = false;       ///< System calls that add names, xattrs or data get ENOSPC.
+
+  // What happens besides power losses, with the guarantee `outages`.
+  bool has_absences = false;          ///< Servers stay away, and later return or get new disks.
+  bool has_shared_hosts = false;      ///< A client dies together with bricks.
+  bool interrupts_recovery = false;   ///< A power loss or a reboot comes during recovery.
+  bool has_wrong_clocks = false;      ///< The servers boot a month behind or hours ahead.
+  bool has_reverts = false;           ///< Disks return to an earlier state.
+  bool has_full_disks = false;        ///< Bricks start, sync and stop on full disks.
+  bool has_killed_bricks = false;     ///< Their servers may reboot cleanly afterwards.
+  bool lacks_mount_identity = false;  ///< As on ZFS before Linux 6.8.
 
   std::uint32_t user() const { return is_unprivileged ? 1000 : 0; }
   bool has_delegations() const { return has_read_delegations || has_write_delegations; }

@@ -72,6 +72,11 @@ void before_metadata_change(int fd) {
   if (FileSystem* file_system = FileSystem::of(fd)) file_system->before_metadata_change();
 }
 
+bool hides_mount(const char* path) {
+  const FileSystem* file_system = FileSystem::of(path);
+  return file_system && !file_system->has_mount_identity;
+}
+
 bool is_absent(const std::string& path) {
   struct stat st{};
   return ::lstat(path.c_str(), &st) != 0 && errno == ENOENT;
@@ -131,6 +136,20 @@ int fstatfs64(int fd, struct statfs64* st) noexcept {
   if (ASHLAR_ORIGINAL(fstatfs64)(fd, st) != 0) return -1;
   if (FileSystem::of(fd)) st->f_type = XFS_SUPER_MAGIC;
   return 0;
+}
+
+/// mount_identity() uses these two.
+int statfs64(const char* path, struct statfs64* st) noexcept {
+  constexpr long zfs_magic = 0x2fc12fc1;
+  if (ASHLAR_ORIGINAL(statfs64)(path, st) != 0) return -1;
+  if (hides_mount(path)) st->f_type = zfs_magic;
+  return 0;
+}
+
+int statx(int dirfd, const char* path, int flags, unsigned mask, struct statx* st) noexcept {
+  constexpr unsigned unique_mount_id = 0x4000;
+  if ((mask & unique_mount_id) != 0 && hides_mount(path)) mask &= ~unique_mount_id;
+  return ASHLAR_ORIGINAL(statx)(dirfd, path, flags, mask, st);
 }
 
 // --- Data ---------------------------------------------------------------------------------------

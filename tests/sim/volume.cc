@@ -189,7 +189,7 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
   const Arguments arguments{
       .overrides = {{"vol-posix", "glusterd-uuid", node_uuid},
                     {"vol-posix", "hostname", "simulated"},
-                    {"vol-index", "mount-id", boot_id},
+                    {"vol-index", "mount-id", shape_.lacks_mount_identity ? "" : boot_id},
                     // The simulator kills a brick by stopping its graph, which is no clean stop.
                     {"vol-index", "record-clean-stop", "off"},
                     {"vol-server", "request-log", directory + ".requests"},

@@ -1,0 +1,434 @@
+// A history in which whole servers fail, stay away and return, often before the volume has
+// recovered from the previous event. See docs/internals/simulator.md.
+#include <fmt/ranges.h>
+
+#include "core/reached.h"
+#include "tests/sim/check.h"
+#include "tests/sim/history.h"
+#include "tests/sim/outages/rack.h"
+#include "tests/sim/outages/tree_user.h"
+
+namespace ashlar::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+class OutageHistory {
+ public:
+  explicit OutageHistory(Cluster& cluster)
+      : cluster_(cluster), shape_(cluster.shape()), rack_(cluster), user_(cluster, tree_) {}
+
+  void run() {
+    RandomStream& plan = cluster_.streams().phases;
+    user_.prepare();
+    cluster_.fault_phases = 1;
+    const std::uint64_t events = 2 + plan.below(3);
+    for (std::uint64_t event = 1; event <= events && !has_failed(); ++event) {
+      random_ = plan.fork();
+      if (!cluster_.selection().admits(fmt::format("fault{}.1", event))) continue;
+      mix_ = draw_mix();
+      (this->*draw_event())();
+      follow_event();
+    }
+    // After a failure, this shows whether the damage is permanent.
+    if (!is_healed_) heal();
+    if (!has_failed()) check_copies(cluster_);
+  }
+
+ private:
+  using Servers = Rack::Servers;
+  using Mix = TreeUser::Mix;
+  using Event = void (OutageHistory::*)();
+
+  /// Clients connect to a brick that has returned, and the leases of dead clients end.
+  static constexpr Nanos reconnect_time = 6s;
+
+  bool has_failed() const { return !cluster_.trace().problems().empty(); }
+  std::size_t redundancy() const { return shape_.is_dispersed() ? shape_.redundancy : 1; }
+
+  // --- Drawing ---
+
+  Event draw_event() {
+    std::vector<Event> events(2, &OutageHistory::lose_power);
+    if (shape_.has_wrong_clocks) events.push_back(&OutageHistory::reboot_rack);
+    if (shape_.has_killed_bricks) events.push_back(&OutageHistory::kill_bricks);
+    // A brick that is not healed counts as failed, so the other events need a healthy volume.
+    if (is_healed_) {
+      if (shape_.has_absences) events.insert(events.end(), 2, &OutageHistory::lose_servers);
+      if (shape_.has_shared_hosts) events.insert(events.end(), 2, &OutageHistory::lose_host);
+      if (shape_.has_reverts) events.insert(events.end(), 2, &OutageHistory::revert_servers);
+      if (shape_.has_full_disks) events.push_back(&OutageHistory::run_on_full_disks);
+      if (shape_.has_full_disks && shape_.is_dispersed())
+        events.push_back(&OutageHistory::sync_on_full_disk);
+    }
+    return events[random_.below(events.size())];
+  }
+  Mix draw_mix() { return static_cast<Mix>(random_.below(TreeUser::mixes)); }
+  /// Short times are as likely as long ones. The longest is 2 to the power of `bits` milliseconds.
+  Nanos draw_time(std::uint64_t bits) {
+    return Nanos(random_.below(std::uint64_t{1'000'000} << random_.below(bits + 1)));
+  }
+  Servers draw_servers(std::size_t count) {
+    Servers servers = rack_.running();
+    while (servers.size() > count) servers.erase(random_.below(shape_.replica));
+    return servers;
+  }
+  Servers any_servers() { return draw_servers(1 + random_.below(shape_.replica - 1)); }
+  Servers spare_servers() { return draw_servers(random_.one_in(3) ? 1 : redundancy()); }
+
+  // --- The application ---
+
+  void work(std::uint64_t sync_percent, const std::function<void()>& after_each = {}) {
+    if (random_.one_in(3)) mix_ = draw_mix();
+    for (std::uint64_t left = 1 + random_.below(4); left > 0; --left) {
+      user_.act(mix_, random_.below(100) < sync_percent);
+      if (random_.one_in(3)) this_fiber::sleep_for(draw_time(12));
+      if (after_each) after_each();
+    }
+  }
+
+  /// Leaves changes that are synced, covered by a checkpoint, or neither.
+  void work_for_a_while() {
+    const bool has_checkpoint = random_.one_in(2);
+    if (has_checkpoint && random_.one_in(2)) {
+      reached("changes closely precede a checkpoint");
+      await_checkpoints();
+      this_fiber::sleep_for(40s + 1s * random_.below(18));
+    }
+    work(random_.one_in(2) ? 0 : 70);
+    if (!has_checkpoint) return;
+    await_checkpoints();
+    if (random_.one_in(4)) this_fiber::sleep_for(aging_time);
+  }
+
+  void await_checkpoints() {
+    rack_.await_checkpoints();
+    reached("a checkpoint covers files that were never synced");
+    tree_.make_durable("a checkpoint had covered");
+  }
+
+  /// Calls `fault` when a change has reached only some servers, or else after the work. The fault
+  /// must kill the application's client.
+  void interrupt_work(const std::function<void()>& fault) {
+    const std::shared_ptr<Process> client = cluster_.client(user_.client);
+    const Servers reached_servers = any_servers();
+    const bool aims_at_write = random_.one_in(2);
+    if (aims_at_write) mix_ = Mix::data;
+    const std::uint64_t passed = random_.below(aims_at_write ? 2 : 6);
+    const Nanos delay = draw_time(4);
+    std::map<std::size_t, std::uint64_t> requests;
+    bool is_due = false;
+    Condition changed;
+    cluster_.before_change = [&](Process& process, std::size_t brick, std::string_view fop) {
+      if (&process != client.get() || (aims_at_write && fop != Write::name) ||
+          ++requests[brick] <= passed || reached_servers.contains(brick % shape_.replica))
+        return;
+      reached("servers fail when a change has reached only some of them");
+      is_due = true;
+      changed.notify_all();
+      const Shield shield;
+      while (!process.is_killed) this_fiber::sleep_for(1ms);
+    };
+    Nursery application;
+    application.spawn([&] {
+      work(30);
+      is_due = true;
+      changed.notify_all();
+    });
+    changed.wait_until([&] { return is_due; });
+    this_fiber::sleep_for(delay);
+    cluster_.before_change = {};
+    fault();
+    client->end();
+    application.join();
+  }
+
+  // --- Events ---
+
+  void note_event(std::string_view event) {
+    if (std::exchange(is_healed_, false)) events_.clear();
+    events_.push_back(event);
+    describe_occasion();
+  }
+  void describe_occasion() {
+    user_.occasion = fmt::format("after {}; ", fmt::join(events_, ", "));
+    user_.occasion += is_healed_      ? "healed"
+                      : away_.empty() ? "before heal"
+                                      : fmt::format("without servers {}", fmt::join(away_, ", "));
+  }
+
+  void lose_power() {
+    work_for_a_while();
+    Servers servers = rack_.running();
+    const bool leaves_some_off = is_healed_ && shape_.has_absences && random_.one_in(2);
+    const Servers left_off = leaves_some_off ? spare_servers() : Servers();
+    rack_.commit_journals(servers);
+    if (random_.one_in(3)) {
+      interrupt_work([&] { cut_all_power(); });
+    } else {
+      work(10, [&] {
+        if (random_.one_in(2)) return;
+        reached("disks commit their journals at different times");
+        rack_.commit_journals(any_servers());
+      });
+      cut_all_power();
+    }
+    tree_.lose_unsynced();
+    if (!away_.empty()) reached("the power fails while a server is away");
+    if (leaves_some_off) reached("a server stays away after a power loss");
+    for (const std::size_t server : left_off) away_.insert(servers.extract(server));
+    note_event("a power loss");
+    if (!leaves_some_off && random_.one_in(3)) servers.merge(away_);
+    if (shape_.interrupts_recovery && random_.one_in(2)) interrupt_recovery(servers);
+    boot(servers);
+  }
+
+  void cut_all_power() {
+    rack_.kill_processes();
+    rack_.cut_power(rack_.running());
+  }
+
+  void interrupt_recovery(const Servers& servers) {
+    const bool is_clean = random_.one_in(3);
+    if (!is_clean) rack_.commit_journals(servers);
+    boot(servers);
+    Nursery reader;
+    if (random_.one_in(2)) reader.spawn([&] { user_.browse(); });
+    const std::uint64_t passed = random_.below(10 * shape_.replica);
+    std::uint64_t repairs = 0;
+    Condition changed;
+    cluster_.before_change = [&](Process&, std::size_t, std::string_view) {
+      if (++repairs > passed) changed.notify_all();
+    };
+    changed.wait_until([&] { return repairs > passed; }, cluster_.lane().now() + 10s);
+    cluster_.before_change = {};
+    this_fiber::sleep_for(draw_time(1));
+    if (is_clean) {
+      reached("the servers reboot during recovery");
+      rack_.kill_processes();
+      rack_.stop_bricks(servers);
+      rack_.reboot(servers);
+    } else {
+      reached("the power fails again during recovery");
+      if (random_.one_in(2)) rack_.commit_journals(any_servers());
+      cut_all_power();
+    }
+    note_event(is_clean ? "a reboot during recovery" : "a power loss during recovery");
+    reader.join();
+  }
+
+  /// Returns the servers that were running.
+  Servers stop_volume() {
+    Servers servers = rack_.running();
+    this_fiber::sleep_for(2s);  // clients release their locks, as they do at an unmount
+    rack_.kill_processes();
+    rack_.stop_bricks(servers);
+    return servers;
+  }
+
+  void reboot_rack() {
+    work_for_a_while();
+    const Servers servers = stop_volume();
+    reached("a clean stop covers files that were never synced");
+    tree_.make_durable("a clean stop had covered");
+    rack_.reboot(servers);
+    note_event("a clean reboot");
+    boot(servers);
+  }
+
+  void boot(const Servers& servers) {
+    if (shape_.has_wrong_clocks && !random_.one_in(3)) {
+      reached("the servers boot with another time");
+      const std::chrono::hours error = random_.one_in(2) ? 8h : -30 * 24h;
+      rack_.set_clock_error(rack_.has_wrong_clocks() ? 0h : error);
+      note_event("a change of the clocks");
+    }
+    start_volume(servers);
+  }
+
+  /// Without the daemon, a client is the first to meet the damage.
+  void start_volume(const Servers& servers) {
+    rack_.start_bricks(servers);
+    rack_.start_clients();
+    if (random_.one_in(2)) rack_.start_daemon();
+  }
+
+  void kill_bricks() {
+    work_for_a_while();
+    const Servers servers = random_.one_in(3) ? any_servers() : rack_.running();
+    this_fiber::sleep_for(draw_time(13));
+    rack_.kill_processes();
+    rack_.kill_bricks(servers);
+    note_event("killed bricks");
+    if (random_.one_in(2)) {
+      reached("servers reboot cleanly after their bricks were killed");
+      rack_.reboot(servers);
+      note_event("a clean reboot");
+    } else if (shape_.lacks_mount_identity) {
+      reached("bricks are killed on a file system without a mount identity");
+    }
+    start_volume(servers);
+  }
+
+  void lose_servers() {
+    const Servers servers = spare_servers();
+    const bool is_planned = random_.one_in(2);
+    if (!is_planned) rack_.commit_journals(servers);
+    work(30);
+    if (is_planned) {
+      rack_.stop_bricks(servers);
+      rack_.reboot(servers);
+    } else {
+      rack_.cut_power(servers);
+    }
+    away_ = servers;
+    note_event(is_planned ? "a shutdown of servers" : "the death of servers");
+  }
+
+  void lose_host() {
+    work_for_a_while();
+    const Servers servers = spare_servers();
+    rack_.commit_journals(servers);
+    interrupt_work([&] {
+      reached("a client dies together with bricks");
+      cluster_.kill(*cluster_.client(user_.client));
+      rack_.cut_power(servers);
+    });
+    away_ = servers;
+    note_event("the death of a client's host");
+    rack_.start_clients();
+  }
+
+  void revert_servers() {
+    work(50);
+    const Servers servers = spare_servers();
+    const bool is_stopped = random_.one_in(2);
+    if (is_stopped) rack_.stop_bricks(servers);
+    const Rack::Snapshots snapshots = rack_.take_snapshots(servers);
+    if (is_stopped) {
+      rack_.start_bricks(servers);
+      note_event("a stop for a snapshot");
+      heal();
+    }
+    work_for_a_while();
+    Servers stopped = servers;
+    const std::uint64_t way = random_.below(3);
+    if (way == 0) stopped = stop_volume();
+    if (way == 1) rack_.stop_bricks(servers);
+    if (way == 2) rack_.cut_power(servers);
+    rack_.revert(servers, snapshots);
+    // A virtual machine boots, whereas a backup is restored into the mounted file system.
+    const bool is_backup = random_.one_in(4);
+    if (!is_backup) rack_.reboot(servers);
+    if (is_stopped) reached("a disk returns to the state of a stopped brick");
+    if (!is_stopped) reached("a disk returns to the state of a running brick");
+    note_event(is_stopped ? "a snapshot of stopped bricks" : "a snapshot of running bricks");
+    note_event(is_backup ? "its restore without a reboot" : "a revert to it");
+    start_volume(stopped);
+  }
+
+  void run_on_full_disks() {
+    work_for_a_while();
+    const Servers full = random_.one_in(3) ? any_servers() : rack_.running();
+    const auto shortage = random_.one_in(3) ? Rack::Shortage::everything : Rack::Shortage::data;
+    const bool fills_while_running = random_.one_in(3);
+    this_fiber::sleep_for(2s);
+    if (fills_while_running) rack_.fill_disks(full, shortage);
+    const Servers servers = stop_volume();
+    if (!fills_while_running) {
+      tree_.make_durable("a clean stop had covered");
+      rack_.fill_disks(full, shortage);
+    }
+    reached("bricks start on full disks");
+    note_event(shortage == Rack::Shortage::data ? "a start without room for data"
+                                                : "a start without room for data or xattrs");
+    start_volume(servers);
+    if (random_.one_in(2)) user_.inspect(false);
+    if (random_.one_in(2)) rack_.await_checkpoints();  // which the bricks cannot record
+    const bool stops = !random_.one_in(3);
+    if (stops) stop_volume();
+    rack_.make_room();
+    note_event(stops ? "a stop and new room" : "new room");
+    if (stops && random_.one_in(2)) rack_.reboot(servers);
+    if (stops) start_volume(servers);
+  }
+
+  void sync_on_full_disk() {
+    work(50);
+    this_fiber::sleep_for(2s);
+    away_ = draw_servers(redundancy());
+    rack_.stop_bricks(away_);
+    note_event("a shutdown of servers");
+    this_fiber::sleep_for(reconnect_time);
+    if (random_.one_in(2)) work(0);
+    rack_.fill_disks(draw_servers(1), Rack::Shortage::growth);
+    note_event("a full disk");
+    reached("files are synced while one brick is down and another is full");
+    user_.sync_files();
+    rack_.make_room();
+  }
+
+  // --- Recovery ---
+
+  void follow_event() {
+    describe_occasion();
+    if (has_failed() || random_.one_in(away_.empty() ? 3 : 6)) return heal();
+    this_fiber::sleep_for(reconnect_time);
+    user_.client = random_.below(Cluster::clients);
+    if (!away_.empty()) reached("everything is read while a server is away");
+    user_.inspect(false);
+    if (!random_.one_in(4)) rack_.start_daemon();
+    if (!away_.empty()) {
+      reached("files are written while a server is away");
+      user_.act(Mix::copies, true);
+    }
+    if (random_.one_in(2)) work(50);
+    if (rack_.has_wrong_clocks() && random_.one_in(4)) {
+      reached("the clocks are corrected while the bricks run");
+      rack_.set_clock_error(0s);
+    }
+    if (random_.one_in(away_.empty() ? 2 : 4)) heal();
+  }
+
+  /// Brings back or replaces the servers that are away, waits for heal, and reads everything.
+  void heal() {
+    if (!away_.empty() && random_.one_in(2)) {
+      reached("a server that was away gets a new disk");
+      this_fiber::sleep_for(reconnect_time);
+      rack_.replace_disks(away_);
+      note_event("a replacement");
+    } else if (!away_.empty()) {
+      reached("a server that was away returns");
+      note_event("the return of servers");
+    }
+    rack_.start_bricks(std::exchange(away_, {}));
+    rack_.start_daemon();
+    this_fiber::sleep_for(reconnect_time);
+    const bool has_finished = settle(cluster_, 1);
+    is_healed_ = true;
+    describe_occasion();
+    // The next fsync of an old client may report the outage (docs/reference/durability.md).
+    for (std::size_t client = 0; client < Cluster::clients; ++client)
+      cluster_.crash(*cluster_.client(client));
+    user_.inspect(true);
+    if (!has_finished) cluster_.trace().wrong("recovery does not finish ({})", user_.occasion);
+    this_fiber::sleep_for(2s);
+  }
+
+  Cluster& cluster_;
+  const Shape& shape_;
+  Rack rack_;
+  PromisedTree tree_;
+  TreeUser user_;
+  RandomStream random_{0};  ///< Of the current event.
+  Mix mix_ = Mix::any;
+  Servers away_;
+  bool is_healed_ = true;
+  std::vector<std::string_view> events_;  ///< Since the volume was last healthy.
+};
+
+}  // namespace
+
+void test_outages(Cluster& cluster) { OutageHistory(cluster).run(); }
+
+}  // namespace ashlar::sim

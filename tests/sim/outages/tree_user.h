@@ -1,0 +1,86 @@
+// TreeUser: the application of a history with outages.
+#pragma once
+
+#include <string>
+
+#include "tests/sim/outages/promised_tree.h"
+#include "tests/sim/session.h"
+
+namespace ashlar::sim {
+
+/// Changes data, attributes and names, syncs some of the changes, and records the promises that
+/// result. Every call must succeed unless its client is killed. All public functions suspend.
+class TreeUser {
+ public:
+  /// The operations of one period of work.
+  enum class Mix : std::uint8_t { any, data, log, names, attributes, copies };
+  static constexpr std::size_t mixes = 6;
+
+  TreeUser(Cluster& cluster, PromisedTree& tree)
+      : cluster_(cluster), tree_(tree), plan_(cluster.streams().workload.fork()) {}
+
+  /// Creates and syncs some directories and files.
+  void prepare();
+  /// Carries out one operation, and syncs its result if `syncs` is set.
+  void act(Mix mix, bool syncs);
+  /// Syncs every file, without a change.
+  void sync_files();
+  /// See inspect_tree().
+  void inspect(bool is_healed);
+  /// Reads the files without checking them, so that the client begins to repair them.
+  void browse();
+
+  std::size_t client = 0;
+  std::string occasion = "before any fault";  ///< Ends each message.
+
+ private:
+  using Operation = Result<Void> (TreeUser::*)();
+  using Place = Session::Place;
+  enum class Kind : std::uint8_t { file, directory, any };
+
+  void run(Operation operation);
+  template <class R>
+  R traced(const std::string& what, R outcome);
+  std::string pick(Kind kind);
+  std::string new_path();
+  Result<Place> find(const std::string& path);
+
+  Result<Void> create();
+  Result<Void> make_directory();
+  void note_creation(bool is_acknowledged, const std::string& path, const Loc& loc,
+                     const Gfid& gfid, bool is_dir);
+  Result<Void> rename_file();
+  Result<Void> rename_directory();
+  Result<Void> replace();
+  Result<Void> save();
+  Result<Void> rename(const std::string& from, const std::string& to);
+  Result<Void> link();
+  Result<Void> unlink();
+  Result<Void> sync_names(const InodePtr& directory);
+
+  Result<Void> append();
+  Result<Void> append_to_log();
+  Result<Void> append_to(const std::string& path, std::size_t count);
+  Result<Void> overwrite();
+  Result<Void> truncate();
+  Result<Void> write(const FdPtr& fd, std::size_t begin, std::size_t count);
+  Result<Void> set_mode();
+  Result<Void> set_xattr();
+  Result<Void> sync_object(const Place& place);
+  Result<Void> sync_each_file();
+
+  Cluster& cluster_;
+  PromisedTree& tree_;
+  RandomStream plan_;
+  std::uint64_t operations_ = 0, numbers_ = 0;
+  std::string last_path_;  ///< Many operations use the same file as the previous one.
+
+  // These belong to the current operation.
+  RandomStream random_{0};
+  Session* session_ = nullptr;
+  bool syncs_ = true;
+  bool has_outdated_path_ = false;
+  std::string last_call_;
+};
+
+}  // namespace ashlar::sim
