@@ -149,6 +149,7 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
 
 /// A sink that missed a concurrent write stays behind.
 Result<Healed> Healer::finish_data(Call& call, HeldLock& held, const FdPtr& fd, DataPlan& plan) {
+  if (!plan.sinks.empty()) TRY_VOID(held.sync_cached_writes());
   plan.sinks = group_.same_session(plan.sinks, plan.sessions);
   const ChildSet all = plan.sinks;
   const std::uint64_t written = held.version().data - plan.version;

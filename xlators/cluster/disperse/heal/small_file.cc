@@ -107,6 +107,7 @@ Result<std::optional<Healed>> Healer::heal_small_file(Call& call, const InodePtr
   const auto work = [&]() -> Result<std::optional<Healed>> {
     if (held.size() > window()) return std::nullopt;
     if (was_healed(held, found)) return Healed::clean;
+    if (with_data(held) != held.locked()) TRY_VOID(held.sync_cached_writes());
     TRY(std::optional<Fragments> there, look_at_fragments(call, held));
     if (!there) return std::nullopt;
     const ChildSet sinks = succeeded(there->answers) - there->right;

@@ -170,6 +170,9 @@ class HeldLock : public SharedLock {
   Result<Fsync::Reply> sync_on_quorum(Call& call, const FdPtr& fd);
   /// A sync that no application has asked for. A disk error is also kept for the next fsync.
   Result<Void> sync_internally();
+  /// Must precede the end of a data heal. A rebuilt fragment cannot be rolled back, so the others
+  /// must not need a rollback either. cost  0, or that of sync() after recent writes. Suspends.
+  Result<Void> sync_cached_writes();
   /// As sync_on_quorum(), with exclude_unsynced_attributes().
   Result<Fsync::Reply> sync_with_attributes(Call& call, const FdPtr& fd);
   /// A change of attributes on all bricks raises no version. A brick that misses the next sync can

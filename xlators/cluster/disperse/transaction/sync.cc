@@ -117,6 +117,13 @@ Result<Void> HeldLock::sync_internally() {
   return std::unexpected(synced.error());
 }
 
+Result<Void> HeldLock::sync_cached_writes() {
+  if (base_ == current_point()) return Void{};
+  for (const std::size_t child : members())
+    if (fragments_[child].has_cached_writes()) return sync_internally();
+  return Void{};
+}
+
 Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   TRY_VOID(store_size());
   const ChildSet targets = members();

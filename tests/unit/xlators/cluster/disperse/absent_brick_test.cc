@@ -153,6 +153,22 @@ TEST_F(AbsentBrickTest, ACheckpointedFileSurvivesTheLossOfAVersionThatChangedNoD
   }));
 }
 
+TEST_F(AbsentBrickTest, AFragmentThatWasJustRebuiltStandsInForADeadOne) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(2);
+    settle();
+    const std::string after = scene.write(9216, 3000);
+    scene.stop_client();
+    group.start(2);
+    verify_and_heal(group);
+    scene.cut_power_of_all();
+    group.start(0);
+    group.start(2);
+    EXPECT_TRUE(read_anew(group) == after);
+  }));
+}
+
 TEST_F(AbsentBrickTest, ABrickThatHasLostOrMissedAttributesGetsThemFromOneOther) {
   for (const bool has_missed : {false, true})
     REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
