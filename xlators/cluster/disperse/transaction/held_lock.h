@@ -207,7 +207,7 @@ class HeldLock : public SharedLock {
   /// errors  the bricks'
   Result<Void> mark_suspects();
   /// As mark_suspects(), for fragments that a comparison has found inconsistent. They can be rolled
-  /// back only if their bricks may have lost the writes, because nothing else excuses discarding them.
+  /// back only if their bricks may have lost the writes, and otherwise keep their data.
   Result<Void> mark_inconsistent(ChildSet children);
 
   bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.

@@ -62,7 +62,7 @@ ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
   return children;
 }
 
-/// Whether bricks that are down could complete the fragments in this state that no loss has touched.
+/// Whether bricks that are down could complete the unharmed fragments in this state.
 bool HeldLock::may_be_completed(const SyncPoint& point) const {
   ChildSet having, targets;
   for (const std::size_t child : answered_ - unknown()) {

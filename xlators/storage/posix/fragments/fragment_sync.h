@@ -39,13 +39,13 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
 Result<Void> renew_stamp(const Brick& brick, const Node& file);
 /// Records that these bricks have missed the last write, unless a sync has followed it.
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks);
-/// Before the data version rises without a write: if the fragment is on the disk, records its present
+/// Before the data version rises without a write: if the fragment is on the disk, records its
 /// state as synced. A brick that loses the new version can then be seen to have the same data.
 Result<Void> mark_checkpointed_state(const Brick& brick, const Gfid& gfid, const Node& file);
 /// After a write has left the fragment with other bytes than its version says: keeps clients
 /// from using the fragment until heal or a rollback has repaired it.
 Result<Void> mark_fragment_failed(const Node& file);
-/// Marks the fragment as failed after a write that may have reached the disk although its mark has not.
+/// Marks the fragment as failed, because a write may have reached the disk without its mark.
 Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base);
 /// Whether the file is a fragment whose data a failed sync has put in doubt. cost  1 syscall
 bool has_unsynced_fragment_writes(const Brick& brick, const Node& file);

@@ -10,9 +10,9 @@
 
 #include "core/dict.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/backend/file_copy.h"
 
-/// Any thread.#include "xlators/storage/posix/backend/file_copy.h"
-
+/// Any thread.
 namespace ashlar::posix {
 
 /// What the brick would record about an object if the clients that have locked it died.

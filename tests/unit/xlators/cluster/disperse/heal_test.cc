@@ -123,7 +123,7 @@ TEST_F(HealTest, ASmallFileTakesFewMessages) {
     group.stop(away);
     make_file(client, "new", std::string(4096, 'x'));
     ASSERT_TRUE(client.write(open_file(client, "old"), 0, std::string(4000, 'y')));
-    this_fiber::sleep_for(3s);
+    this_fiber::sleep_for(1min);  // heal syncs writes that no checkpoint has covered
     group.start(away);
     settle();
 
