@@ -2,7 +2,6 @@
 // it.
 #include "recovery.h"
 
-#include "core/invariant.h"
 #include "core/mount_identity.h"
 #include "core/reached.h"
 #include "protocol/recovery/requests.h"
@@ -92,15 +91,17 @@ void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool h
                        .token = has_crashed ? 0 : static_cast<std::uint64_t>(last->token)};
 }
 
-/// Returns when the writes of the earlier epochs have ended. Suspends.
-void Recovery::announce_epochs() {
+/// Returns true when the writes of the earlier epochs have ended. Suspends.
+bool Recovery::announce_epochs() {
   Ipc op{.op = recovery_keys::set_epochs_ipc};
   op.xdata.set_text(recovery_keys::since, record_.epochs.encode());
   if (is_stored_) op.xdata.set_int(recovery_keys::checkpoint, 1);
   if (record_.is_unverified) op.xdata.set_int(recovery_keys::token, record_.token);
   const Shield shield;
   const Result<Ipc::Reply> told = settings_.ask_storage(op);
-  invariant(told || told.error() == Errno::nosys, "the brick's storage knows the current epoch");
+  if (told || told.error() == Errno::nosys) return true;
+  log_.error("cannot announce the write epoch to the brick's storage: {}", describe(told.error()));
+  return false;
 }
 
 void Recovery::stop() {
@@ -139,12 +140,12 @@ Result<Void> Recovery::sync() {
     log_.warning("cannot announce the checkpoint to the brick's storage: {}",
                  describe(begun.error()));
   ++record_.epochs.current;
-  announce_epochs();
+  const bool has_new_epoch = announce_epochs();
   const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
     has_synced_ = true;
-    record_.epochs.first_unsynced = record_.epochs.current;
+    if (has_new_epoch) record_.epochs.first_unsynced = record_.epochs.current;
     if (!record_.is_unverified) record_.checkpoint_s = began_s;
     return Void{};
   }

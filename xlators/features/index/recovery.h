@@ -68,7 +68,7 @@ class Recovery {
   Result<Void> checkpoint(const Dict& command = {});
   bool has_lost_cache(const RecoveryRecord& last);
   void continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed);
-  void announce_epochs();
+  bool announce_epochs();
   void discard_outdated_record();
   void become_unverified();
   std::int64_t clock_offset_s() const;
