@@ -1,0 +1,75 @@
+// Completes the stop of a brick whose process has died. See docs/internals/recovery.md.
+#pragma once
+
+#include <unistd.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/files.h"
+#include "core/reached.h"
+#include "protocol/recovery/record.h"
+
+namespace ashlar {
+
+/// A brick whose process has ended. The caller prevents the start of another one.
+struct DeadBrick {
+  /// A descriptor of the index directory. syncfs(2) reports every write-back error since it was
+  /// opened, but an earlier one only if no other caller has received it.
+  int directory = -1;
+  /// The mount_identity() of that directory, which may be empty.
+  std::string mount;
+  /// The descriptor was opened while the process that wrote the record was running. This proves
+  /// that the file system has stayed mounted, even if the mount has no identity.
+  bool was_held_open = false;
+};
+
+enum class StopOutcome : std::uint8_t {
+  already_stopped,  ///< The record shows a clean stop.
+  recorded,         ///< Everything that the process wrote is on the disk, and the record says so.
+  unproven,         ///< There is no valid record, or the file system may have been mounted again.
+  not_recorded,     ///< The sync succeeded, but the record could not be written.
+  sync_failed,      ///< The brick's next process will find that it may have lost changes.
+  /// The sync failed, and the record could not be written either. The brick must not start on this
+  /// mount until record_lost_changes() has succeeded.
+  failure_not_recorded,
+};
+
+/// Stores `record` so that the brick's next process recovers as from a power loss. A remount has
+/// the same effect, so the record needs no sync. Blocks.
+inline Errno record_lost_changes(int directory, RecoveryRecord record) {
+  record.is_stopped = false;
+  record.is_unverified = true;
+  record.mount = "lost";
+  return overwrite_sector(RecoveryRecord::file_name, record.encode(), SyncPolicy::none, directory);
+}
+
+/// Syncs the brick's file system and records a clean stop, provided that the page cache still has
+/// everything that the process wrote. A later reboot then does not count as a power loss. Blocks.
+inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
+  const auto read = [&] {
+    return read_sector(RecoveryRecord::file_name, brick.directory).value_or("");
+  };
+  const std::string text = read();
+  std::optional<RecoveryRecord> record = RecoveryRecord::decode(text);
+  if (!record) return StopOutcome::unproven;
+  if (record->is_stopped) return StopOutcome::already_stopped;
+  const bool has_identity = record->mount != "-";
+  if (has_identity ? record->mount != brick.mount : !brick.was_held_open)
+    return StopOutcome::unproven;
+  if (::syncfs(brick.directory) != 0)
+    return record_lost_changes(brick.directory, *record) == Errno::ok
+               ? StopOutcome::sync_failed
+               : StopOutcome::failure_not_recorded;
+  // An administrator may have begun to restore or to empty the brick during the sync.
+  if (read() != text) return StopOutcome::unproven;
+  record->is_stopped = true;
+  if (overwrite_sector(RecoveryRecord::file_name, record->encode(), SyncPolicy::contents,
+                       brick.directory) != Errno::ok)
+    return StopOutcome::not_recorded;
+  reached("recovery: the stop of a dead brick is recorded");
+  return StopOutcome::recorded;
+}
+
+}  // namespace ashlar
