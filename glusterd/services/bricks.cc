@@ -122,7 +122,9 @@ Outcome<Void> Bricks::start_one(const Volume& volume, const Brick& brick, bool f
     entry.outage.is_retried = true;  // at the end of the restore
     return restored;
   }
-  return start_process(entry, spec_of(volume, brick, force));
+  Outcome<Void> started = start_process(entry, spec_of(volume, brick, force));
+  if (!started && exits_.is_overdue(brick.path)) entry.outage.is_retried = true;
+  return started;
 }
 
 ProcessSpec Bricks::spec_of(const Volume& volume, const Brick& brick, bool force) {
@@ -174,6 +176,11 @@ ProcessSpecs Bricks::wanted() {
   return specs;
 }
 
+void Bricks::on_process_down() {
+  exits_.wake();
+  wake();
+}
+
 RestartFacts Bricks::restart_facts(const Volume& volume, const Brick& brick) const {
   RestartFacts facts = ProcessSupervisor::restart_facts(key_of(volume.name, brick));
   facts.is_restarting = should_restart(volume, brick);
@@ -194,6 +201,7 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
     return refuse(fmt::format("brick directory {} is missing{}; check that its disk is mounted",
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
+  TRY_VOID(exits_.prepare_start(brick.path));
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
   auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
   // Until all nodes are upgraded, this one may return to a release that would discard the slots.
@@ -322,16 +330,35 @@ void Bricks::end(const Volume& volume, const std::vector<Brick>& bricks) {
   std::vector<std::string> local;
   for (const Brick& brick : bricks) {
     if (!is_local(brick)) continue;
-    entry_of(volume, brick);  // an earlier glusterd may have started it
+    exits_.watch(entry_of(volume, brick).process);  // an earlier glusterd may have started it
     local.push_back(key_of(volume.name, brick));
   }
   stop_processes(local);
+  // The administrator may unmount the disks next.
+  parallel(bricks, [&](const Brick& brick) {
+    if (is_local(brick)) exits_.await_stop(brick.path);
+    return Void{};
+  });
+}
+
+/// A brick may have died while no glusterd was running. Suspends.
+void Bricks::watch_earlier_processes() {
+  const std::lock_guard lock(changing_);
+  std::vector<std::shared_ptr<BrickProcess>> processes;
+  for (const auto& [name, record] : cluster_.state().volumes)
+    for (const Brick& brick : local_bricks(record.volume))
+      processes.push_back(entry_of(record.volume, brick).process);
+  parallel(processes, [this](const auto& process) {
+    exits_.watch(process);
+    return Void{};
+  });
 }
 
 void Bricks::bring_up() {
   std::vector<std::string> names;
   for (const auto& [name, record] : cluster_.state().volumes) names.push_back(name);
   record_leaving(names);
+  watch_earlier_processes();
   for (const std::string& name : names) {
     const VolumeRecord* record = cluster_.state().find(name);
     if (record == nullptr) continue;
@@ -354,8 +381,10 @@ void Bricks::on_sign_in(const std::string& name, const Brick& brick) {
   const Volume volume = record->volume;
   if (volume.status == VolumeStatus::started) {
     if (Entry& entry = entry_of(volume, brick);
-        entry.process->is_online() || entry.process->adopt())
+        entry.process->is_online() || entry.process->adopt()) {
       entry.outage = {};
+      exits_.watch(entry.process);
+    }
   } else if (find(name, brick) == nullptr) {
     log_.warning("brick {} is running although volume {} is not started; stopping it",
                  brick_name(brick), name);

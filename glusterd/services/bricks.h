@@ -13,6 +13,7 @@
 #include "glusterd/services/copy_reader.h"
 #include "glusterd/services/portmap.h"
 #include "glusterd/services/process_supervisor.h"
+#include "glusterd/services/recovery/exit_watch.h"
 #include "glusterd/store/cluster.h"
 
 namespace ashlar::glusterd {
@@ -155,11 +156,14 @@ class Bricks : public ProcessSupervisor {
     return volume + " " + brick_name(brick);
   }
   ProcessSpecs wanted() override;
+  void after_start(Entry& entry) override { exits_.watch(entry.process); }
+  void on_process_down() override;
   ProcessSpec spec_of(const Volume& volume, const Brick& brick, bool force = false);
   bool should_restart(const Volume& volume, const Brick& brick) const;
   Result<nlohmann::json> ask_one(const Volume& volume, const Brick& brick,
                                  msg::BrickOpProc procedure, const nlohmann::json& question);
   nlohmann::json read_local_copy(const std::string& path, const nlohmann::json& args);
+  void watch_earlier_processes();
   void follow_one(const std::string& name);
   void await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks);
   void end(const Volume& volume, const std::vector<Brick>& bricks);
@@ -176,6 +180,7 @@ class Bricks : public ProcessSupervisor {
   Portmap& portmap_;
   Pool& pool_;
   CopyReader copy_reader_;
+  ExitWatch exits_{lane_};
   std::function<bool(const Volume&)> gate_;
   std::set<std::string> held_;  // deliberately not running although their volume is started
   struct Role {

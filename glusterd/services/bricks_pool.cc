@@ -113,6 +113,7 @@ Json Bricks::read_copy(const Brick& brick, const Json& args) {
 
 void Bricks::close() {
   ProcessSupervisor::close();
+  exits_.close();
   copy_reader_.close();
 }
 

@@ -100,7 +100,7 @@ ProcessSupervisor::Entry& ProcessSupervisor::entry_of(const std::string& key,
   Entry& entry = entries_[key];
   if (entry.process != nullptr) return entry;
   entry.process = make_process(spec.names);
-  entry.process->on_down([this] { wake(); });
+  entry.process->on_down([this] { on_process_down(); });
   entry.revision = spec.revision;
   return entry;
 }
@@ -112,6 +112,7 @@ Outcome<Void> ProcessSupervisor::start_process(Entry& entry, const ProcessSpec& 
     read_exit_cause(entry);
     started = spec.launch(*entry.process);
   }
+  after_start(entry);
   entry.outage.failure = started ? "" : started.error().text;
   if (entry.process->is_online()) entry.outage = {};
   return started;

@@ -74,6 +74,10 @@ class ProcessSupervisor : public Component {
   virtual ProcessSpecs leftovers() { return {}; }
   /// Called at the end of each pass. Returns the latest time for the next one.
   virtual Nanos after_pass() { return never; }
+  /// Called after each attempt to adopt or launch a process, whatever its result. May suspend.
+  virtual void after_start(Entry&) {}
+  /// Called when a process goes offline. Must not suspend.
+  virtual void on_process_down() { wake(); }
   /// Tests supply a fake.
   virtual std::shared_ptr<ServiceProcess> make_process(const ServiceNames& names) {
     return std::make_shared<ServiceProcess>(lane_, names);
