@@ -28,6 +28,7 @@
 #include "protocol/names/name_votes.h"
 #include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
@@ -102,6 +103,8 @@ inline constexpr auto table = [] {
       {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
       {name_votes::older_clients_ipc, "list older clients", own_process},
+      {peer_counts::query_ipc, "query peer counts", any_client},
+      {peer_counts::update_ipc, "update peer counts", writing_client},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
       {recovery_keys::begin_period_ipc, "begin period", own_process},

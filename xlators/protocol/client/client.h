@@ -12,6 +12,7 @@
 #include "rpc/client.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/tls/options.h"
+#include "xlators/protocol/client/count_exchange.h"
 #include "xlators/protocol/client/lag.h"
 #include "xlators/protocol/client/lock_delegations.h"
 #include "xlators/protocol/client/options.h"
@@ -65,6 +66,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void handle_callback(std::uint32_t procedure, XdrReader& body);
 
  private:
+  friend class CountExchange;
   friend class LagWatch;
   friend class LockDelegations;
   friend class UnsyncedChanges;
@@ -219,6 +221,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   LockDelegations lock_delegations_{*this};
   LagWatch lag_{*this};
   UnsyncedChanges unsynced_{*this};
+  CountExchange counts_{*this};
+  const Xlator* set_ = nullptr;  ///< The nearest ancestor that is replicate or disperse.
   RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;

@@ -45,10 +45,12 @@ bool is_redundant_type(std::string_view type) {
          type == "cluster/ec";
 }
 
-bool has_redundant_parent(const Xlator& xlator) {
-  return std::ranges::any_of(xlator.parents(), [](const Xlator* parent) {
-    return is_redundant_type(parent->type()) || has_redundant_parent(*parent);
-  });
+const Xlator* redundant_ancestor(const Xlator& xlator) {
+  for (const Xlator* parent : xlator.parents()) {
+    if (is_redundant_type(parent->type())) return parent;
+    if (const Xlator* above = redundant_ancestor(*parent)) return above;
+  }
+  return nullptr;
 }
 
 }  // namespace
@@ -69,7 +71,8 @@ Result<Void> ProtocolClient::init() {
   const auto leaves = leaves_below(graph().top());
   const auto own = std::ranges::find(leaves, this);
   offsets_ = {static_cast<std::uint64_t>(own - leaves.begin()), leaves.size()};
-  is_redundant_ = has_redundant_parent(*this);
+  set_ = redundant_ancestor(*this);
+  is_redundant_ = set_ != nullptr;
   lost_at_ = lane().now();
   rpc_ = std::make_unique<RpcClient>(
       lane(), name(),
@@ -91,6 +94,7 @@ void ProtocolClient::fini() {
   is_stopping_ = true;
   if (rpc_) rpc_->stop();
   session_ = {};
+  counts_.disconnected();
 }
 
 Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
@@ -300,6 +304,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   connection.enable_progress_pings();
   TRY_VOID(check_may_connect());
   TRY_VOID(unsynced_.check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
+  TRY_VOID(counts_.greet(connection));
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
@@ -372,6 +377,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
   lag_.handshake_accepted(dict);
+  counts_.handshake_accepted(dict);
   reports_reopening_ = dict.get_int(handshake_keys::reopens) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
@@ -409,6 +415,7 @@ void ProtocolClient::went_down(const Error& reason) {
   why_lost_ = describe(reason);
   lag_.record_disconnect();
   session_ = {};
+  counts_.disconnected();
   forget_numbers();
   if (is_stopping_) return;
   log_.warning("disconnected from {}: {}", options_.remote_subvolume, describe(reason));
@@ -431,6 +438,7 @@ bool ProtocolClient::attempt_failed(const Error& error) {
   // The connection may have failed while files were being reopened. The next one assigns new fd
   // numbers.
   session_ = {};
+  counts_.disconnected();
   forget_numbers();
   // Keep retrying: the certificate may be renewed on either host.
   if (error == Errno::acces && error.origin == "tls") {

@@ -17,6 +17,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/names/replace_condition.h"
+#include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
@@ -180,6 +181,7 @@ Result<Ipc::Reply> ProtocolClient::dispatch(Call& call, Ipc& op) {
   if (op.op == lost_writes::synced_elsewhere_ipc) return unsynced_.record_sync_elsewhere(op);
   if (op.op == lag::leave_ipc) return lag_.leave_brick();
   if (op.op == lag::return_ipc) return lag_.return_to_brick();
+  if (op.op == recovery_keys::trim_recent_ipc) counts_.renew();
   return deliver(call, op);
 }
 
@@ -476,6 +478,7 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   return outcome;
 }
 
+template Result<Ipc::Reply> ProtocolClient::exchange(const ConnectionPtr&, Call&, Ipc&);
 template Result<Lk::Reply> ProtocolClient::exchange(const ConnectionPtr&, Call&, Lk&);
 template Result<Flush::Reply> ProtocolClient::exchange(const ConnectionPtr&, Call&, Flush&);
 

@@ -17,6 +17,7 @@
 #include "protocol/names/name_votes.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
 
@@ -70,6 +71,7 @@ void announce_extensions(Dict& answer) {
   answer.set_int(relay::is_known, 1);
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
+  answer.set_int(peer_counts::is_known, 1);
 }
 
 void read_generation_keys(const Dict& dict, Session& session) {

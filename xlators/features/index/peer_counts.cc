@@ -1,0 +1,144 @@
+// Compares, raises and stores a brick's counts. See docs/internals/on-disk-format.md for the file.
+#include "peer_counts.h"
+
+#include <algorithm>
+#include <mutex>
+#include <sstream>
+
+#include "core/files.h"
+#include "core/invariant.h"
+#include "core/reached.h"
+#include "protocol/recovery/peer_counts.h"
+#include "protocol/recovery/record.h"
+
+namespace ashlar {
+namespace {
+
+constexpr std::size_t pairs_max = 1024, pair_name_bytes_max = 1024;
+constexpr std::int64_t peer_count_max = std::int64_t{1} << 62;
+/// Every node's self-heal daemon asks for renewals, and each renewal costs a flush.
+constexpr Nanos renewal_interval_min = std::chrono::minutes(1);
+
+bool is_peer_count(std::int64_t count) { return count >= 0 && count <= peer_count_max; }
+
+bool is_pair_name(std::string_view name) {
+  return !name.empty() && name.size() <= pair_name_bytes_max &&
+         std::ranges::all_of(name, [](unsigned char c) { return c > ' '; });
+}
+
+}  // namespace
+
+void PeerCounts::load(const std::string& directory) {
+  path_ = directory + "/peer-counts";
+  const Result<std::string> text = offload([&] { return read_file(path_); });
+  if (text || text.error() != Errno::noent) {
+    if (text && (text->empty() || decode(*text))) return;
+    log_.warning("cannot read {}; the brick takes its counts from the other bricks", path_);
+    pairs_.clear();
+    predates_counts_ = false;
+    return;
+  }
+  const std::string record = directory + '/' + RecoveryRecord::file_name;
+  predates_counts_ = offload([&] { return ::access(record.c_str(), F_OK) == 0; });
+  if (predates_counts_) return;
+  // An empty file stands for a new brick. The creation of the record makes its name durable.
+  if (const Errno made = offload([&] { return replace_file(path_, "", SyncPolicy::none); });
+      made != Errno::ok)
+    log_.warning("cannot create {}: {}", path_, describe(made));
+}
+
+bool PeerCounts::decode(const std::string& text) {
+  std::istringstream words(text);
+  std::string word;
+  if (!(words >> word >> predates_counts_) || word != "predates-counts") return false;
+  while (words >> word && word != "end") {
+    Counts counts;
+    if (!(words >> counts.own >> counts.seen) || !is_peer_count(counts.own) ||
+        !is_peer_count(counts.seen))
+      return false;
+    pairs_[word].stored = pairs_[word].wanted = counts;
+  }
+  return word == "end";
+}
+
+bool PeerCounts::is_request(const Ipc& op) {
+  return op.op == peer_counts::query_ipc || op.op == peer_counts::update_ipc;
+}
+
+Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
+  if (path_.empty()) return fail(Errno::nosys);
+  const std::string name(op.xdata.get_text(peer_counts::pair).value_or(""));
+  const Counts of_peer{.own = op.xdata.get_int(peer_counts::own).value_or(0),
+                       .seen = op.xdata.get_int(peer_counts::seen).value_or(0)};
+  if (!is_pair_name(name) || name == "end" || !is_peer_count(of_peer.own) ||
+      !is_peer_count(of_peer.seen))
+    return fail(Errno::inval, {}, "the request has no valid pair of bricks or counts");
+  if (pairs_.size() >= pairs_max && !pairs_.contains(name))
+    return fail(Errno::inval, {}, path_ + " has too many peers; stop the brick and empty the file");
+  const bool renews = op.xdata.contains(peer_counts::renew);
+  if (op.op == peer_counts::update_ipc) update(name, pairs_[name], of_peer, renews);
+  const Pair pair = pairs_.contains(name) ? pairs_.at(name) : Pair{};
+  Ipc::Reply reply;
+  if (const auto own = own_count(pair)) reply.xdata.set_int(peer_counts::own, *own);
+  reply.xdata.set_int(peer_counts::seen, pair.wanted.seen);
+  if (is_due(pair, renews) || pair.wanted != pair.stored)
+    reply.xdata.set_int(peer_counts::is_due, 1);
+  return reply;
+}
+
+std::optional<std::int64_t> PeerCounts::own_count(const Pair& pair) const {
+  if (pair.has_shown_revert || (pair.stored.own == 0 && !predates_counts_)) return std::nullopt;
+  return pair.stored.own;
+}
+
+bool PeerCounts::is_due(const Pair& pair, bool renews) const {
+  return !pair.raised_at || (renews && lane_.now() - *pair.raised_at >= renewal_interval_min);
+}
+
+void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, bool renews) {
+  pair.wanted.seen = std::max(pair.wanted.seen, of_peer.own);
+  if (const auto own = own_count(pair); own && *own < of_peer.seen) {
+    reached("recovery: a brick has gone back in time");
+    log_.warning(
+        "the brick has gone back in time, as after a restore from a snapshot or a backup: its "
+        "count for {} is {}, but that peer has seen {}; self-heal now compares all its files with "
+        "the other bricks",
+        name, *own, of_peer.seen);
+    pair.has_shown_revert = pair.is_revert_unrecorded = true;
+    pair.raised_at.reset();
+    pair.is_revert_unrecorded = on_reverted_() != Errno::ok;
+  }
+  // Until the unverified state is on the disk, the low count is the only evidence for a restart.
+  if (!pair.is_revert_unrecorded && is_due(pair, renews)) {
+    pair.wanted.own = std::max(pair.wanted.own, of_peer.seen) + 1;
+    pair.raised_at = lane_.now();
+  }
+  if (pair.wanted != pair.stored) store();
+}
+
+/// One write serves all requests that have waited for the previous one.
+void PeerCounts::store() {
+  const std::scoped_lock turn(storing_);
+  const std::map<std::string, Pair> written = pairs_;
+  std::string text = fmt::format("predates-counts {:d}\n", predates_counts_);
+  bool has_changed = false;
+  for (const auto& [name, pair] : written) {
+    invariant(pair.wanted.own >= pair.stored.own, "a brick's count for a peer never falls");
+    text += fmt::format("{} {} {}\n", name, pair.wanted.own, pair.wanted.seen);
+    has_changed |= pair.wanted != pair.stored;
+  }
+  if (!has_changed) return;
+  const Errno stored =
+      offload([&] { return replace_file(path_, text + "end\n", SyncPolicy::contents_and_name); });
+  if (!std::exchange(has_store_failed_, stored != Errno::ok) && has_store_failed_)
+    log_.warning("cannot write {}: {}; until a retry succeeds, a restored brick may go unnoticed",
+                 path_, describe(stored));
+  if (has_store_failed_) return;
+  for (const auto& [name, pair] : written) {
+    Pair& current = pairs_.at(name);
+    if (pair.has_shown_revert && pair.raised_at) current.has_shown_revert = false;
+    current.stored = pair.wanted;
+  }
+}
+
+}  // namespace ashlar

@@ -1,0 +1,64 @@
+// The brick's side of protocol/recovery/peer_counts.h.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "core/xlator.h"
+
+namespace ashlar {
+
+/// Keeps two counts for each other brick of the set, in the file "peer-counts" of the index.
+///
+/// Promise  a count leaves this brick only when it is on the disk, and it never falls. A peer can
+///          therefore have seen a higher count only if the disk has gone back in time.
+class PeerCounts {
+ public:
+  /// `on_reverted` makes the brick unverified before it first suspends, and returns the result of
+  /// storing that state.
+  PeerCounts(Lane& lane, const Log& log, std::function<Errno()> on_reverted)
+      : lane_(lane), log_(log), on_reverted_(std::move(on_reverted)) {}
+
+  /// Reads the file. Must precede Recovery::start(), whose record shows that a brick is not new.
+  /// Suspends.
+  void load(const std::string& directory);
+
+  static bool is_request(const Ipc& op);
+  /// Suspends. errors  inval: the request is malformed · nosys: load() has not been called
+  Result<Ipc::Reply> answer(const Ipc& op);
+
+ private:
+  struct Counts {
+    std::int64_t own = 0;  ///< 0 until the bricks have first met.
+    std::int64_t seen = 0;
+    bool operator==(const Counts&) const = default;
+  };
+  struct Pair {
+    Counts stored, wanted;
+    std::optional<Nanos> raised_at;  ///< By this process.
+    bool has_shown_revert = false;   ///< Until the count has caught up with the peer's.
+    bool is_revert_unrecorded = false;
+  };
+
+  bool decode(const std::string& text);
+  std::optional<std::int64_t> own_count(const Pair& pair) const;
+  bool is_due(const Pair& pair, bool renews) const;
+  void update(const std::string& name, Pair& pair, Counts of_peer, bool renews);
+  void store();
+
+  Lane& lane_;
+  const Log& log_;
+  const std::function<Errno()> on_reverted_;
+  std::string path_;
+  /// The brick has served before it had this file. A new brick, in contrast, may have replaced
+  /// another one, and continues the counts that its peers have seen of that one.
+  bool predates_counts_ = false;
+  bool has_store_failed_ = false;
+  std::map<std::string, Pair> pairs_;
+  Mutex storing_;
+};
+
+}  // namespace ashlar
