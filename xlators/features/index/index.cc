@@ -88,6 +88,7 @@ Result<Void> Index::init() {
     if (const auto done = next(call, op); !done && done.error() != Errno::nosys)
       log_.warning("the checkpoint is incomplete: {}", describe(done.error()));
   };
+  peer_counts_.load(options_.base);
   return recovery_.start(
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
@@ -608,6 +609,7 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
   if (op.op == recovery_keys::trim_recent_ipc && recovery_.is_started())
     recovery_.compare_clocks(op.xdata);
+  if (PeerCounts::is_request(op)) return peer_counts_.answer(op);
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())

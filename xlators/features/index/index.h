@@ -8,6 +8,7 @@
 
 #include "core/xlator.h"
 #include "index_store.h"
+#include "peer_counts.h"
 #include "protocol/brick/own_damage.h"
 #include "protocol/disperse/checkpoint.h"
 #include "protocol/recovery_keys.h"
@@ -223,6 +224,7 @@ class Index final : public Xlator {
   /// The marks that are not stored yet, by their object and their content.
   std::map<std::pair<Gfid, std::string>, Xattrop> late_marks_;
   Recovery recovery_{lane(), log_};
+  PeerCounts peer_counts_{lane(), log_, [this] { return recovery_.become_reverted(); }};
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
   std::array<VirtualDirectory, index_kinds> tops_;

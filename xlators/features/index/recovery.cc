@@ -5,6 +5,7 @@
 #include "core/invariant.h"
 #include "core/mount_identity.h"
 #include "core/reached.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
 
@@ -114,6 +115,16 @@ void Recovery::become_unverified() {
   record_.is_unverified = true;
   record_.seconds_left = record_.compared = 0;
   record_.token = static_cast<std::int64_t>(lane_.random() >> 1 | 1);
+}
+
+/// The record's own checkpoint is no bound, because a backup may have copied files before it.
+Errno Recovery::become_reverted() {
+  become_unverified();
+  record_.checkpoint_s = peer_counts::reverted_checkpoint_s;
+  // A fragment that lacks a sync no longer proves that the sync has failed.
+  record_.epochs.first_known = std::max<std::uint64_t>(record_.epochs.first_known, 1);
+  const std::lock_guard turn(mutex_);
+  return store();
 }
 
 Result<Void> Recovery::checkpoint(const Dict& command) {

@@ -38,6 +38,9 @@ class Recovery {
   Result<Void> start(Settings settings, Nursery& nursery);
   /// Syncs and records a clean stop. No fop may change the brick afterwards. Suspends.
   void stop();
+  /// Makes the brick unverified for all its objects, because its disk has gone back in time. Then
+  /// suspends, and returns the result of storing that state.
+  Errno become_reverted();
 
   /// Tries again to store the record if the last attempt has failed, because storage/posix refuses
   /// writes to fragments until then. May suspend.
