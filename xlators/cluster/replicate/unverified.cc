@@ -1,6 +1,8 @@
 // Decides which replicas on unverified bricks to distrust, and blames them.
 #include "xlators/cluster/replicate/unverified.h"
 
+#include "core/reached.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
@@ -12,6 +14,18 @@ ChildSet unverified_among(const ReplicaStates& seen) {
   for (const std::size_t child : answered(seen))
     if (seen[child]->unverified_since) children.add(child);
   return children;
+}
+
+/// The replicas on bricks that have gone back in time, provided that another brick has a replica
+/// with data that only they blame, if any does.
+ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type) {
+  ChildSet reverted;
+  for (const std::size_t child : answered(seen))
+    if (seen[child]->unverified_since == peer_counts::reverted_checkpoint_s) reverted.add(child);
+  if (reverted.empty()) return {};
+  Witnesses others = witnesses_of(seen);
+  for (const std::size_t child : reverted) others[child].reset();
+  return (present_in(others) - arbiters - accused(others, type)).empty() ? ChildSet() : reverted;
 }
 
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
@@ -34,6 +48,8 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
 /// The counters that the bricks must get.
 struct MissingBlame {
   std::array<Counter, children_max> pending{};
+  /// What each of them stores for itself. Heal ignores the blame of a replica that blames itself.
+  std::array<Counter, children_max> own{};
   ChildSet blamed;  ///< Those with a counter in `pending` that is not zero.
   ChildSet merged;  ///< Those that get the dirty count of a directory whose names are merged.
   bool must_wait = false;
@@ -62,7 +78,10 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaS
   const Judgement judgement = judge_unverified(seen, sources, group.arbiters(), type);
   missing.must_wait = missing.must_wait || judgement.must_wait;
   const auto blame = [&](ChildSet children, ChangeType word) {
-    for (const std::size_t child : children) missing.pending[child][word] = 1;
+    for (const std::size_t child : children) {
+      missing.pending[child][word] = 1;
+      if (!judgement.is_disputed) missing.own[child][word] = 1;
+    }
     missing.blamed |= children;
   };
   blame(judgement.distrusted, type);
@@ -106,6 +125,14 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
   const ChildSet rivals = candidates - arbiters;
   if (unverified.empty() || rivals.empty()) return {};
   if (!unverified.contains(rivals)) return {.distrusted = unverified};
+  if (const ChildSet reverted = candidates & outranked_reverted(seen, arbiters, type);
+      !reverted.empty()) {
+    reached("replicate: a reverted replica yields to one that is unverified or blamed");
+    Judgement judgement = judge_unverified(seen, candidates - reverted, arbiters, type);
+    judgement.distrusted |= reverted;
+    judgement.is_disputed = reverted.contains(rivals);
+    return judgement;
+  }
   if (rivals.size() == 1) {
     const ChildSet down = seen[rivals.front()]->down - arbiters;
     if (!(down - accused(witnesses_of(seen), type)).empty())
@@ -144,7 +171,9 @@ Result<Void> blame_unverified(Group& group, const InodePtr& inode, const Replica
   const ChildSet present = answered(seen);
   for (const ChildSet children : {present - missing.blamed, present & missing.blamed}) {
     const Answers<Xattrop> answers = group.ask_all<Xattrop>(children, [&](std::size_t child) {
-      return group.wind(child, call, missing.merged.contains(child) ? merging : op);
+      Xattrop own = missing.merged.contains(child) ? merging : op;
+      group.names().set_pending(own.dict, child, missing.own[child]);
+      return group.wind(child, call, own);
     });
     if ((succeeded(answers) | without_object(answers)) != children)
       return std::unexpected(most_relevant_error(answers));

@@ -17,12 +17,15 @@ struct Judgement {
   ChildSet merged;
   /// The only candidate is unverified, and a brick that may know better is down.
   bool must_wait = false;
+  /// The distrusted replicas are on reverted bricks, and only their blame excludes the others. That
+  /// blame may have been healed long ago, or may be valid, so neither side may overwrite the other.
+  bool is_disputed = false;
 };
 
 /// A verified replica beats every unverified one. If all are unverified, each of them has
 /// everything that was synced, and the rule is to keep as much of the rest as possible: the largest
 /// file, the latest attributes, and the names of all directories. All clients reach the same
-/// judgement.
+/// judgement. A replica on a brick that has gone back in time ranks below all others.
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 
