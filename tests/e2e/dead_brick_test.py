@@ -37,9 +37,9 @@ def start(node: Node, file_system: str = "xfs") -> DiskVolume:
     return volume
 
 
-def kill_all(volume: DiskVolume, signum: int = signal.SIGKILL) -> None:
+def kill_all(volume: DiskVolume) -> None:
     for index in ALL:
-        volume.kill_brick(signum, index)
+        volume.kill_brick(signal.SIGKILL, index)
 
 
 def assert_nothing_lost(volume: DiskVolume) -> None:
@@ -80,7 +80,8 @@ def test_a_brick_that_died_without_glusterd_is_synced_unless_its_disk_was_remoun
 def test_a_crash_differs_from_a_power_loss_without_a_mount_identity(box: Sandbox) -> None:
     volume = start(node_without_mount_identity(box))
     assert "mount -" in record(volume, 0)
-    kill_all(volume, signal.SIGABRT)  # glusterd starts them again at once
+    volume.set("cluster.brick-restart", "always")
+    kill_all(volume)
     assert_nothing_lost(volume)
     volume.lose_power(0)
     volume.restore_power(0)

@@ -28,5 +28,7 @@ test('write-back', executable('write_back_test', '../common/write_back_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('incomplete-replica', executable('incomplete_replica_test', 'incomplete_replica_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('reverted-brick', executable('reverted_brick_test', '../common/reverted_brick_test.cc',
+  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('recent-changes', executable('recent_changes_test', '../common/recent_changes_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)

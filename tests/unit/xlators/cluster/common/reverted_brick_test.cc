@@ -1,0 +1,233 @@
+// A brick whose disk has gone back in time, as after a restore from a snapshot or a backup.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <string>
+#include <vector>
+
+#include "protocol/recovery/peer_counts.h"
+#include "protocol/recovery/record.h"
+#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/sim_heal.h"
+
+namespace ashlar {
+namespace {
+
+using namespace std::chrono_literals;
+namespace fs = std::filesystem;
+
+class RevertedBrickTest : public GroupTest {
+ public:
+  void with(const SimGroup::Plan& plan, const std::function<void()>& body) {
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& simulated) {
+      group = &simulated;
+      mounted = simulated.start_client();
+      settle();
+      GroupClient client(*mounted, 1);
+      for (const char* name : {"rewritten", "removed", "renamed"})
+        make_file(client, name, "the old text");
+      settle();
+      body();
+      std::exchange(mounted, {})->stop();
+    }));
+  }
+  static void copy_tree(const std::string& from, const std::string& to) {
+    fs::remove_all(to);
+    // NOLINTNEXTLINE(cert-env33-c,concurrency-mt-unsafe): cp keeps xattrs and hard links
+    ASSERT_EQ(std::system(fmt::format("cp -a '{}' '{}'", from, to).c_str()), 0);
+  }
+  std::string backup_of(std::size_t brick) const {
+    return backups.path() + '/' + std::to_string(brick);
+  }
+  void back_up(std::size_t brick) const { copy_tree(group->path(brick), backup_of(brick)); }
+  void restore(std::size_t brick) const { copy_tree(backup_of(brick), group->path(brick)); }
+  void restart(std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
+    group->stop(brick);
+    meanwhile();
+    group->start(brick);
+    settle();
+  }
+  std::string index_file(std::size_t brick, const char* name) const {
+    return group->path(brick) + "/.glusterfs/indices/" + name;
+  }
+  /// The numbers of the bricks that are marked as reverted.
+  std::string reverted() const {
+    std::string numbers;
+    for (std::size_t brick = 0; brick < group->size(); ++brick) {
+      const RecoveryRecord record =
+          read_recovery_record(AT_FDCWD, index_file(brick, "recovery").c_str()).value();
+      if (record.is_unverified && record.checkpoint_s == peer_counts::reverted_checkpoint_s)
+        numbers += std::to_string(brick);
+    }
+    return numbers;
+  }
+  void rewrite(const std::string& text) const {
+    GroupClient client(*mounted, 1);
+    const FdPtr fd = open_file(client, "rewritten");
+    ASSERT_TRUE(fd);
+    EXPECT_TRUE(client.send(Ftruncate{.fd = fd}));
+    EXPECT_TRUE(client.write(fd, 0, text));
+    EXPECT_TRUE(client.send(Fsync{.fd = fd}));
+    settle();
+  }
+  void change() const {
+    GroupClient client(*mounted, 1);
+    make_file(client, "created", "new");
+    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "removed")}));
+    EXPECT_TRUE(client.send(
+        Rename{.from = Loc::of(client.root(), "renamed"), .to = Loc::of(client.root(), "moved")}));
+    rewrite("new");
+  }
+  void expect_changes() const {
+    const auto fresh = group->start_client();
+    settle();
+    for (Graph* graph : {fresh.get(), mounted.get()}) {
+      GroupClient client(*graph, 2);
+      EXPECT_EQ(client.content("rewritten"), "new");
+      EXPECT_EQ(client.content("created"), "new");
+      EXPECT_EQ(client.content("moved"), "the old text");
+      EXPECT_FALSE(client.lookup("removed"));
+      EXPECT_FALSE(client.lookup("renamed"));
+    }
+    fresh->stop();
+  }
+  void run_daemon(Nanos time = 15s) const {
+    const auto daemon = start_daemon(*group);
+    this_fiber::sleep_for(time);
+    daemon->stop();
+  }
+
+  TemporaryBrick backups;
+  SimGroup* group = nullptr;
+  std::unique_ptr<Graph> mounted;
+};
+
+TEST_F(RevertedBrickTest, IsAvoidedAtOnceAndHealedEachTime) {
+  for (const SimGroup::Plan& plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}, {.redundancy = 1}})
+    with(plan, [&] {
+      SCOPED_TRACE(fmt::format("{} {} {}", plan.bricks, plan.has_arbiter, plan.redundancy));
+      restart(0, [&] { back_up(0); });
+      change();
+      for (const bool reads_before_heal : {true, false}) {
+        restart(0, [&] { restore(0); });
+        EXPECT_EQ(reverted(), "0");
+        if (reads_before_heal) expect_changes();
+        run_daemon();
+        EXPECT_EQ(reverted(), "");
+        restart(1, [&] { expect_changes(); });
+      }
+    });
+}
+
+TEST_F(RevertedBrickTest, RestartsDoNotCatchUpWithAPeerThatIsDown) {
+  with({}, [&] {
+    group->stop(1);
+    restart(0, [&] { back_up(0); });
+    group->stop(2);
+    restart(0, [&] { restore(0); });
+    group->start(1);
+    for (int i = 0; i < 3; ++i) restart(0);
+    EXPECT_EQ(reverted(), "") << "brick 1 has not seen the lost period";
+    restart(2);
+    EXPECT_EQ(reverted(), "0");
+  });
+}
+
+TEST_F(RevertedBrickTest, ABackupOfARunningBrickIsNoticedAfterARenewal) {
+  with({}, [&] {
+    back_up(0);
+    run_daemon(70s);
+    restart(0, [&] { restore(0); });
+    EXPECT_EQ(reverted(), "0");
+  });
+}
+
+TEST_F(RevertedBrickTest, ABackupFromAReleaseWithoutCountsIsNoticed) {
+  with({}, [&] {
+    group->stop_all();
+    for (std::size_t brick = 0; brick < 3; ++brick) fs::remove(index_file(brick, "peer-counts"));
+    back_up(0);
+    group->start_all();
+    settle();
+    EXPECT_EQ(reverted(), "") << "an upgrade";
+    restart(0, [&] { restore(0); });
+    EXPECT_EQ(reverted(), "0");
+  });
+}
+
+TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
+  with({}, [&] {
+    restart(0, [&] { back_up(0); });
+    change();
+    for (std::size_t brick = 0; brick < 3; ++brick) group->cut_power(brick);
+    restore(0);
+    group->start_all();
+    settle();
+    run_daemon();
+    expect_changes();
+  });
+}
+
+TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothing) {
+  for (const SimGroup::Plan& plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}})
+    with(plan, [&] {
+      SCOPED_TRACE(fmt::format("{} {}", plan.bricks, plan.has_arbiter));
+      restart(1, [&] {
+        rewrite("second");
+        restart(0, [&] { back_up(0); });
+      });
+      run_daemon();
+      rewrite("third");
+      restart(0, [&] { restore(0); });
+      run_daemon();
+      EXPECT_EQ(read_file(group->path(1) + "/rewritten"), "third");
+      // Two replicas cannot tell whether the blame has been healed, so they are in split-brain.
+      EXPECT_EQ(GroupClient(*mounted, 2).content("rewritten").value_or("error"),
+                plan.bricks == 2 ? "error" : "third");
+    });
+}
+
+TEST_F(RevertedBrickTest, BricksThatGoBackTogetherStayVerified) {
+  with({}, [&] {
+    for (const auto copy : {&RevertedBrickTest::back_up, &RevertedBrickTest::restore}) {
+      group->stop_all();
+      for (std::size_t brick = 0; brick < 3; ++brick) (this->*copy)(brick);
+      group->start_all();
+      settle();
+    }
+    EXPECT_EQ(reverted(), "");
+  });
+}
+
+TEST_F(RevertedBrickTest, ANewBrickContinuesTheCountsOfTheOldOne) {
+  with({}, [&] {
+    restart(0, [&] {
+      back_up(0);
+      fs::remove_all(index_file(0, ""));
+    });
+    restart(0);
+    EXPECT_EQ(reverted(), "");
+    restart(0, [&] { restore(0); });
+    EXPECT_EQ(reverted(), "0") << "the old disk has been put back";
+  });
+}
+
+TEST_F(RevertedBrickTest, CountsThatCannotBeWrittenOrReadRaiseNoAlarm) {
+  with({}, [&] {
+    const Result<std::string> before = read_file(index_file(0, "peer-counts"));
+    fs::create_directories(index_file(0, "peer-counts.new/obstacle"));
+    for (int i = 0; i < 2; ++i) restart(0);
+    EXPECT_EQ(read_file(index_file(0, "peer-counts")), before.value());
+    restart(0, [&] { fs::remove_all(index_file(0, "peer-counts.new")); });
+    restart(0, [&] { std::ofstream(index_file(0, "peer-counts")) << before->substr(0, 40); });
+    EXPECT_EQ(reverted(), "");
+  });
+}
+
+}  // namespace
+}  // namespace ashlar
