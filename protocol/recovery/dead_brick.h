@@ -9,6 +9,7 @@
 
 #include "core/files.h"
 #include "core/reached.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/record.h"
 
 namespace ashlar {
@@ -70,6 +71,24 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
     return StopOutcome::not_recorded;
   reached("recovery: the stop of a dead brick is recorded");
   return StopOutcome::recorded;
+}
+
+/// To be called before a brick starts, with the outcome of its last stop. It records the two losses
+/// that the brick would take for a mere kill: a failed sync that is not recorded yet, and a restore
+/// from a copy that was made while the brick ran on this mount. Returns whether it found one. Blocks.
+/// errors  the record cannot be written, and the brick must not start
+inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome last) {
+  std::optional<RecoveryRecord> record =
+      read_recovery_record(brick.directory, RecoveryRecord::file_name);
+  if (!record || record->is_stopped || brick.mount.empty() || record->mount != brick.mount)
+    return false;
+  if (last == StopOutcome::recorded || last == StopOutcome::already_stopped)
+    record->checkpoint_s = peer_counts::reverted_checkpoint_s;
+  else if (last != StopOutcome::failure_not_recorded)
+    return false;
+  if (const Errno stored = record_lost_changes(brick.directory, *record); stored != Errno::ok)
+    return fail(stored);
+  return true;
 }
 
 }  // namespace ashlar

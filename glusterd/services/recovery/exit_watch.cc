@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "core/mount_identity.h"
-#include "protocol/recovery/peer_counts.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -137,28 +136,19 @@ Outcome<Void> ExitWatch::prepare_start(const std::string& path) {
                     "its disk; if this persists, check the disk",
                     path));
   Brick& brick = bricks_[path];
-  const bool had_stopped =
-      brick.outcome == StopOutcome::recorded || brick.outcome == StopOutcome::already_stopped;
-  const bool has_failed = brick.outcome == StopOutcome::failure_not_recorded;
-  bool is_restored = false;
-  const Errno stored = offload([&] {
+  const Result<bool> has_lost = offload([&] {
     const Descriptor directory = open_index_directory(path);
     brick.record_before_start = recovery_text_in(directory.get());
-    std::optional<RecoveryRecord> record = RecoveryRecord::decode(brick.record_before_start);
-    // In every other case, the brick draws the right conclusion by itself.
-    if (!record || record->is_stopped || record->mount != mount_of_descriptor(directory.get()))
-      return Errno::ok;
-    is_restored = had_stopped;
-    if (is_restored) record->checkpoint_s = peer_counts::reverted_checkpoint_s;
-    return is_restored || has_failed ? record_lost_changes(directory.get(), *record) : Errno::ok;
+    return record_loss_since_stop({directory.get(), mount_of_descriptor(directory.get())},
+                                  brick.outcome.value_or(StopOutcome::unproven));
   });
-  if (is_restored)
+  if (has_lost.value_or(false) && brick.outcome != StopOutcome::failure_not_recorded)
     log_.warning("brick {} has been restored from a copy that was made while it ran", path);
-  if (stored != Errno::ok)
+  if (!has_lost)
     return refuse(
         fmt::format("cannot record that brick {} may have lost changes: {}; check its disk, and "
                     "unmount and mount its file system",
-                    path, describe(stored)));
+                    path, describe(has_lost.error())));
   brick.outcome.reset();
   return Void{};
 }
