@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -43,14 +44,14 @@ inline Errno record_lost_changes(int directory, RecoveryRecord record) {
   record.is_stopped = false;
   record.is_unverified = true;
   record.mount = "lost";
-  return overwrite_sector(RecoveryRecord::file_name, record.encode(), SyncPolicy::none, directory);
+  return write_recovery_record(directory, RecoveryRecord::file_name, record, SyncPolicy::none);
 }
 
 /// Syncs the brick's file system and records a clean stop, provided that the page cache still has
 /// everything that the process wrote. A later reboot then does not count as a power loss. Blocks.
 inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
   const auto read = [&] {
-    return read_sector(RecoveryRecord::file_name, brick.directory).value_or("");
+    return read_recovery_text(brick.directory, RecoveryRecord::file_name).value_or("");
   };
   const std::string text = read();
   std::optional<RecoveryRecord> record = RecoveryRecord::decode(text);
@@ -66,8 +67,8 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
   // An administrator may have begun to restore or to empty the brick during the sync.
   if (read() != text) return StopOutcome::unproven;
   record->is_stopped = true;
-  if (overwrite_sector(RecoveryRecord::file_name, record->encode(), SyncPolicy::contents,
-                       brick.directory) != Errno::ok)
+  if (write_recovery_record(brick.directory, RecoveryRecord::file_name, *record,
+                            SyncPolicy::contents) != Errno::ok)
     return StopOutcome::not_recorded;
   reached("recovery: the stop of a dead brick is recorded");
   return StopOutcome::recorded;
@@ -82,10 +83,13 @@ inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome l
       read_recovery_record(brick.directory, RecoveryRecord::file_name);
   if (!record || record->is_stopped || brick.mount.empty() || record->mount != brick.mount)
     return false;
-  if (last == StopOutcome::recorded || last == StopOutcome::already_stopped)
-    record->checkpoint_s = peer_counts::reverted_checkpoint_s;
-  else if (last != StopOutcome::failure_not_recorded)
+  // In a record without epochs, any checkpoint but 0 makes all later fragments suspect.
+  if (last == StopOutcome::recorded || last == StopOutcome::already_stopped) {
+    record->epochs.first_known = std::max<std::uint64_t>(record->epochs.first_known, 1);
+    record->checkpoint_s = record->epochs.generation == 0 ? 0 : peer_counts::reverted_checkpoint_s;
+  } else if (last != StopOutcome::failure_not_recorded) {
     return false;
+  }
   if (const Errno stored = record_lost_changes(brick.directory, *record); stored != Errno::ok)
     return fail(stored);
   return true;

@@ -12,10 +12,10 @@ namespace ashlar::peer_counts {
 inline constexpr KeyName is_known{"ashlar.peer-counts"};
 
 /// Returns the brick's counts for `pair`. It does not wait for the disk.
-inline constexpr std::uint32_t query_ipc = 0x41524510;
+inline constexpr std::uint32_t query_ipc = 0x41524520;
 /// Gives the brick the `own` and `seen` of its peer, and then answers like `query_ipc`. The brick
 /// becomes unverified if the peer has seen a higher count than it has.
-inline constexpr std::uint32_t update_ipc = 0x41524511;
+inline constexpr std::uint32_t update_ipc = 0x41524521;
 
 /// In both requests: a text without spaces that names the volume, this brick and its peer.
 inline constexpr KeyName pair{"ashlar.count-pair"};

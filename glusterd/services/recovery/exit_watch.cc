@@ -32,7 +32,7 @@ std::string mount_of_descriptor(int directory) {
 
 /// Empty if the record cannot be read.
 std::string recovery_text_in(int directory) {
-  return read_sector(RecoveryRecord::file_name, directory).value_or("");
+  return read_recovery_text(directory, RecoveryRecord::file_name).value_or("");
 }
 
 /// Succeeds only when the last thread of the brick's process has ended.

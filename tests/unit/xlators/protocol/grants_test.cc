@@ -214,7 +214,8 @@ TEST_P(GrantsTest, AReadOnlyGrantChangesNothingOnTheBrick) {
                          "readdir",  "readdirp", "rchecksum", "seek"};
   const Names asking = {"begin name session", "list name records", "complete gfid",
                         "check brick",        "clone support",     "renew lease",
-                        "probe receiver",     "query lost writes", "report thin arbiter"};
+                        "probe receiver",     "query lost writes", "query peer counts",
+                        "report thin arbiter"};
   with_real_brick([&] {
     fill();
     ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::read)));

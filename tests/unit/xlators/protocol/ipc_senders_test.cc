@@ -56,11 +56,12 @@ class IpcSendersTest : public PairTest {
                                                       lost_writes::synced_elsewhere_ipc};
   const std::set<std::uint32_t> answered_by_server = {
       seal::set_ipc, lag::check_ipc, thin_arbiter_report::ipc, late_clients::query_ipc};
-  const Names of_any_client = {"check brick",         "clone support",      "renew lease",
-                               "probe receiver",      "begin replication",  "save progress",
-                               "query lost writes",   "make loss final",    "set stray aside",
-                               "report thin arbiter", "begin name session", "propose outcome",
-                               "report outcomes",     "list name records",  "complete gfid"};
+  const Names of_any_client = {"check brick",        "clone support",     "renew lease",
+                               "probe receiver",     "begin replication", "save progress",
+                               "query lost writes",  "query peer counts", "update peer counts",
+                               "make loss final",    "set stray aside",   "report thin arbiter",
+                               "begin name session", "propose outcome",   "report outcomes",
+                               "list name records",  "complete gfid"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes"});
   std::set<std::uint32_t> arrived;
