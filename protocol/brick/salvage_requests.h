@@ -25,22 +25,43 @@ inline constexpr std::size_t listed_max = 1000;
 inline constexpr std::string_view restored_label = "restored from salvage";
 
 /// glusterd sends these numbers to bricks, so they must not change.
-enum class Verb : std::uint8_t { list, check_restore, restore, purge };
+enum class Verb : std::uint8_t {
+  list,
+  check_restore,
+  restore,
+  purge,
+  count_rolled_back,  ///< Counts the files that were rolled back, and lists the newest few.
+  copy_rolled_back,   ///< Makes a fragment of a NewFile from the newest copy of such a file.
+};
+
+/// A dispersed file that takes the data which a rollback has removed from another one.
+struct NewFile {
+  Gfid gfid = {};
+  std::uint64_t bytes = 0, fragment_bytes = 0;
+};
+void fields(auto& io, encoding::Is<NewFile> auto& it) { io(it.gfid, it.bytes, it.fragment_bytes); }
 
 struct Request {
   Verb verb = Verb::list;
-  Gfid gfid = {};         ///< The file to restore or purge. A purge takes null for all files.
+  Gfid gfid = {};         ///< A listing and a purge take null for all files.
   std::string text = {};  ///< A listing has only the paths that contain it.
+  NewFile new_file = {};
 };
-void fields(auto& io, encoding::Is<Request> auto& it) { io(it.verb, it.gfid, it.text); }
+void fields(auto& io, encoding::Is<Request> auto& it) {
+  io(it.verb, it.gfid, it.text, it.new_file);
+}
 
 struct Copy {
   Gfid gfid;
   std::int64_t removed_s = 0;
   std::uint64_t bytes = 0;
-  std::string path;  ///< The last one; empty if none is recorded.
+  std::string path;             ///< The last one; empty if none is recorded.
+  bool is_rolled_back = false;  ///< It is a fragment from before the rollback of its file.
+  std::uint64_t version = 0, file_bytes = 0;  ///< What such a fragment says about its file.
 };
-void fields(auto& io, encoding::Is<Copy> auto& it) { io(it.gfid, it.removed_s, it.bytes, it.path); }
+void fields(auto& io, encoding::Is<Copy> auto& it) {
+  io(it.gfid, it.removed_s, it.bytes, it.path, it.is_rolled_back, it.version, it.file_bytes);
+}
 
 struct Reply {
   std::uint64_t count = 0;        ///< Of the copies that were restored or purged.

@@ -20,7 +20,7 @@ posix_sources = files(
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',
-  'salvage/requests.cc', 'salvage/rolled_back.cc', 'salvage/salvage.cc',
+  'salvage/requests.cc', 'salvage/kept_fragment.cc', 'salvage/rolled_back.cc', 'salvage/salvage.cc',
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: off_data_path)
 posix_lib = static_library('posix', posix_sources, link_with: posix_check_lib,
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: simulated)

@@ -12,6 +12,7 @@
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend/file_copy.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
+#include "xlators/storage/posix/salvage/kept_fragment.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {
@@ -49,7 +50,9 @@ Result<Void> salvage_before_rollback(const Brick& brick, const Gfid& gfid, const
   const auto length = static_cast<std::uint64_t>(st.st_size);
   TRY(std::vector<write_ranges::Range> ranges, brick.undo_logs().saved_ranges(gfid, target));
   if (length > target.length) ranges.push_back({target.length, length - target.length});
-  if (ranges.empty() || !brick.salvage().is_enabled()) return Void{};
+  // Even if no new data has reached this disk, the copy tells the administrator of the loss.
+  TRY(const std::uint64_t file_bytes, read_fragment_number(file, disperse_keys::size));
+  if ((ranges.empty() && file_bytes <= target.size) || !brick.salvage().is_enabled()) return Void{};
   TRY(const std::uint64_t capacity, brick.salvage().capacity_bytes());
   // Whole copies of a few files must not evict the only copies of the others' data.
   if (target.length <= unchanged_bytes_max && brick.salvage().bytes() + length <= capacity / 2)
