@@ -53,6 +53,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"heal-backlog", "heals", "volumes have files that need heal", of_volume, true},
     {"split-brain", "heals", "files are in split brain", of_volume},
     {"files-set-aside", "heals", "self-heal has moved files out of volumes", of_volume},
+    {"files-rolled-back", "heals", "dispersed files have lost writes that were not synced", of_volume},
     {"checksums-off", "checksums", "bricks do not keep checksums", of_volume},
     {"checksums-incomplete", "checksums", "files have no checksums yet", of_volume},
     {"corrupted-files", "checksums", "bricks have corrupted files", of_volume},

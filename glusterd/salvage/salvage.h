@@ -8,6 +8,8 @@ namespace ashlar::glusterd {
 class Salvage final : public Feature {
  public:
   OperationGroups operations() const override;
+  /// Reports the dispersed files that were rolled back.
+  void check(Services& services, const NodeFacts& facts, Findings& findings) override;
 };
 
 }  // namespace ashlar::glusterd

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "glusterd/commands/services.h"
+#include "glusterd/salvage/rolled_back.h"
 #include "glusterd/salvage/salvage.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/brick/salvage_requests.h"
@@ -15,6 +16,7 @@ namespace {
 using Json = nlohmann::json;
 
 struct SalvageAnswers {
+  Volume volume;
   std::uint64_t count = 0;
   std::vector<Json> copies;
   std::vector<std::string> problems;  ///< One for each brick that has failed.
@@ -33,7 +35,7 @@ Outcome<SalvageAnswers> ask_about_salvage(Services& services, const Fields& fiel
                          {"gfid", request.gfid.text()},
                          {"text", request.text}};
   const auto answers = services.bricks.ask(volume, volume.bricks, msg::brick_operation, question);
-  SalvageAnswers all;
+  SalvageAnswers all{.volume = volume};
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const std::string brick = brick_name(volume.bricks[i]);
     if (!answers[i]) {
@@ -46,7 +48,10 @@ Outcome<SalvageAnswers> ask_about_salvage(Services& services, const Fields& fiel
                             {"gfid", text_in(copy, "gfid")},
                             {"removed_s", number_in(copy, "removed_s")},
                             {"bytes", number_in(copy, "bytes")},
-                            {"path", text_in(copy, "path")}});
+                            {"path", text_in(copy, "path")},
+                            {"is_rolled_back", flag_in(copy, "is_rolled_back")},
+                            {"version", number_in(copy, "version")},
+                            {"file_bytes", number_in(copy, "file_bytes")}});
   }
   return all;
 }
@@ -84,8 +89,18 @@ Outcome<Json> list_salvage(Services& services, const Fields& fields) {
 Outcome<Json> restore_salvage(Services& services, const Fields& fields) {
   TRY(const std::string text, fields.text("gfid"));
   TRY(const Gfid gfid, salvaged_gfid(text));
-  TRY_VOID(change_salvage(services, fields, {salvage::Verb::check_restore, gfid},
-                          "nothing was restored, because every brick must be online and agree"));
+  Outcome<Json> checked =
+      change_salvage(services, fields, {salvage::Verb::check_restore, gfid},
+                     "nothing was restored, because every brick must be online and agree");
+  if (!checked) {
+    // No removed file can return under this gfid, but a rollback may have left fragments.
+    TRY(SalvageAnswers kept, ask_about_salvage(services, fields, {.gfid = gfid}));
+    std::erase_if(kept.copies, [](const Json& copy) { return !flag_in(copy, "is_rolled_back"); });
+    if (kept.copies.empty()) return checked;
+    if (kept.problems.empty()) return restore_rolled_back(services, kept.volume, gfid, kept.copies);
+    return refuse(fmt::format("nothing was restored, because every brick must be online:\n{}",
+                              fmt::join(kept.problems, "\n")));
+  }
   return change_salvage(services, fields, {salvage::Verb::restore, gfid},
                         "repeat the command, because these bricks have failed");
 }

@@ -85,8 +85,11 @@ Result<Json> answer_checkpoint(Graph& graph, const Json&) {
 Result<Json> answer_salvage(Graph& graph, const Json& question) {
   const std::optional<Gfid> gfid = Gfid::parse(question.at("gfid").get<std::string>());
   if (!gfid) return fail(Errno::inval, "brick", "the request has an invalid gfid");
+  const salvage::NewFile new_file{Gfid::parse(question.value("new_gfid", "")).value_or(Gfid()),
+                                  question.value("bytes", std::uint64_t{0}),
+                                  question.value("fragment_bytes", std::uint64_t{0})};
   const salvage::Request request{question.at("verb").get<salvage::Verb>(), *gfid,
-                                 question.at("text")};
+                                 question.at("text"), new_file};
   TRY(const salvage::Reply reply,
       fsck::ask<salvage::Reply>(brick_xlator(graph), {}, salvage::control_ipc, request));
   Json copies = Json::array();
@@ -94,7 +97,10 @@ Result<Json> answer_salvage(Graph& graph, const Json& question) {
     copies.push_back({{"gfid", copy.gfid.text()},
                       {"removed_s", copy.removed_s},
                       {"bytes", copy.bytes},
-                      {"path", copy.path}});
+                      {"path", copy.path},
+                      {"is_rolled_back", copy.is_rolled_back},
+                      {"version", copy.version},
+                      {"file_bytes", copy.file_bytes}});
   return Json{{"count", reply.count}, {"copies", std::move(copies)}};
 }
 

@@ -31,6 +31,11 @@ Parsed parse_salvage(Session& session, Args args) {
                  {{"volname", args[0]}, {"gfid", has_operand ? args[2] : "all"}});
 }
 
+/// A glusterd before release 0.5.0 omits the field.
+bool is_rolled_back(const nlohmann::json& copy) {
+  return copy.contains("is_rolled_back") && flag(copy, "is_rolled_back");
+}
+
 Output salvage_document(const Reply& reply) {
   Element body("volSalvage", {"copy", "problem"});
   for (const nlohmann::json& copy : list(reply.data, "copies")) {
@@ -40,6 +45,7 @@ Output salvage_document(const Reply& reply) {
     item.add("size", number(copy, "bytes"));
     item.add("brick", text(copy, "brick"));
     item.add("path", text(copy, "path"));
+    item.add("cause", is_rolled_back(copy) ? "rolled back" : "removed");
   }
   for (const nlohmann::json& problem : list(reply.data, "problems"))
     body.add("problem", as_text(problem));
@@ -50,9 +56,10 @@ Output salvage_table(const nlohmann::json& data) {
   Output shown = success(fmt::format("Number of copies: {}\n", list(data, "copies").size()));
   for (const nlohmann::json& copy : list(data, "copies"))
     shown.out +=
-        fmt::format("{}  {}  {:>9}  {}  {}\n", text(copy, "gfid"),
+        fmt::format("{}  {}  {:>9}  {}  {}{}\n", text(copy, "gfid"),
                     units::local_time_text(number(copy, "removed_s")),
-                    human_size(real(copy, "bytes")), text(copy, "brick"), shown_name(copy, "path"));
+                    human_size(real(copy, "bytes")), text(copy, "brick"), shown_name(copy, "path"),
+                    is_rolled_back(copy) ? "  (rolled back)" : "");
   for (const nlohmann::json& problem : list(data, "problems"))
     shown.err += fmt::format("Warning: the list is incomplete: {}\n", as_text(problem));
   return shown;
@@ -64,11 +71,19 @@ Output show_salvage(const Exchange& exchange) {
   if (exchange.request.op == cli_protocol::op::volume_list_salvage)
     return exchange.xml ? salvage_document(reply) : salvage_table(reply.data);
   const std::int64_t count = number(reply.data, "count");
+  const std::string new_gfid = reply.data.contains("new_gfid") ? text(reply.data, "new_gfid") : "";
   if (exchange.xml) {
     Element body("volSalvage");
     body.add("count", count);
+    if (!new_gfid.empty()) body.add("newGfid", new_gfid);
     return document(reply, std::move(body));
   }
+  if (!new_gfid.empty())
+    return success(fmt::format(
+        "volume salvage: success: made a new file from the fragments that were rolled back; now "
+        "run 'gluster volume check {} repair min-age 0', which names it /lost+found/{}\n"
+        "Examine it before you use it: it has wrong bytes wherever a disk has lost a write.\n",
+        text(exchange.request.args, "volname"), new_gfid));
   const std::string copies = fmt::format("{} {}", count, count == 1 ? "copy" : "copies");
   if (exchange.request.op == cli_protocol::op::volume_purge_salvage)
     return success(fmt::format("volume salvage: success: purged {}\n", copies));
