@@ -86,6 +86,11 @@ void Cluster::start_brick(std::size_t brick) {
   one.changing.lock();
   booting_.lock();
   if (!one.graph && volume_.has_brick(brick)) {
+    if (const StopOutcome last = std::exchange(one.last_stop, StopOutcome::unproven);
+        last != StopOutcome::unproven)
+      as_glusterd(brick, [&](const DeadBrick& dead) {
+        if (!record_loss_since_stop(dead, last)) trace_.wrong("brick {} may not start", brick);
+      });
     lane_.set_boot_id("boot-" + std::to_string(one.boot));
     Result<std::unique_ptr<Graph>> graph = Graph::build(brick_spec(brick), loader_, lane_, 0, 1024);
     const Result<Void> started = graph ? (*graph)->start() : std::unexpected(graph.error());
@@ -190,6 +195,20 @@ void Cluster::kill_brick(std::size_t brick) {
   one.changing.unlock();
 }
 
+void Cluster::as_glusterd(std::size_t brick, const std::function<void(const DeadBrick&)>& action) {
+  const Descriptor index(::open((path(brick) + "/.glusterfs/indices").c_str(), O_RDONLY));
+  const GraphSpec spec = brick_spec(brick);
+  action({.directory = index.get(),
+          .mount = std::ranges::find(spec, "vol-index", &XlatorSpec::name)->options.at("mount-id"),
+          .was_held_open = true});
+}
+
+void Cluster::complete_stop(std::size_t brick) {
+  as_glusterd(brick, [&](const DeadBrick& dead) {
+    bricks_[brick]->last_stop = record_stop_of_dead_brick(dead);
+  });
+}
+
 void Cluster::cut_power(std::size_t brick) {
   Brick& one = *bricks_[brick];
   one.changing.lock();
@@ -202,6 +221,7 @@ void Cluster::cut_power(std::size_t brick) {
 
 void Cluster::begin_boot(Brick& brick) {
   ++brick.boot;
+  brick.last_stop = StopOutcome::unproven;
   // Bricks honor the leases of an earlier process only within one boot. A reboot outlasts them.
   if (shape().has_delegations()) this_fiber::sleep_for(delegation::lease_time);
 }

@@ -9,6 +9,7 @@
 
 #include "core/graph.h"
 #include "core/sync.h"
+#include "protocol/recovery/dead_brick.h"
 #include "rpc/transport/sim.h"
 #include "tests/sim/brick_directory.h"
 #include "tests/sim/change_filter.h"
@@ -57,6 +58,8 @@ class Cluster {
 
   /// As kill -9, except that storage/posix finishes the fops that it has begun.
   void kill_brick(std::size_t brick);
+  /// Does what glusterd does when the process of a brick has ended.
+  void complete_stop(std::size_t brick);
   /// No further system call of the brick changes its disk, and it sends no further reply.
   /// kill_brick() must follow. Does not suspend.
   void halt_brick(std::size_t brick);
@@ -175,6 +178,7 @@ class Cluster {
 
  private:
   struct Brick {
+    StopOutcome last_stop = StopOutcome::unproven;  ///< What glusterd remembers.
     BrickDirectory directory;
     DiskFaults disk;
     std::unique_ptr<FileSystem> file_system;
@@ -191,6 +195,7 @@ class Cluster {
   void disconnect(std::size_t brick);
   void stop_graph(std::size_t brick);
   void begin_boot(Brick& brick);
+  void as_glusterd(std::size_t brick, const std::function<void(const DeadBrick&)>& action);
   void prepare_disk(std::size_t brick, unsigned root_mode);
   Result<Void> blame_new_brick(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);

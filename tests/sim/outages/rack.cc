@@ -50,12 +50,17 @@ void Rack::cut_power(const Servers& servers) {
 }
 
 void Rack::stop_bricks(const Servers& servers) {
-  on_bricks(servers, "stop their bricks", [&](std::size_t brick) { cluster_.stop_brick(brick); });
+  on_bricks(servers, "stop their bricks", [&](std::size_t brick) {
+    cluster_.stop_brick(brick);
+    cluster_.complete_stop(brick);
+  });
 }
 
 void Rack::kill_bricks(const Servers& servers) {
-  on_bricks(servers, "have their bricks killed",
-            [&](std::size_t brick) { cluster_.kill_brick(brick); });
+  on_bricks(servers, "have their bricks killed", [&](std::size_t brick) {
+    cluster_.kill_brick(brick);
+    cluster_.complete_stop(brick);
+  });
 }
 
 void Rack::reboot(const Servers& servers) {
