@@ -47,6 +47,7 @@ PROGRAMS = {
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
+    "reverted-brick-tests": ("tests/unit/xlators/cluster/replicate/reverted_brick_test", "--gtest_fail_fast"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),
     "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
                            "--gtest_filter=KnownAnswersTest.*"),
