@@ -7,6 +7,7 @@ from pathlib import Path
 
 from lib import trees
 from lib.case import only_ashlar, timeout
+from lib.credentials import authorize, mount_with
 from lib.disks import DiskVolume
 from lib.sandbox import Sandbox
 from lib.shell import run, wait_for
@@ -170,3 +171,22 @@ def test_snapshots_and_replaced_bricks_raise_no_alarm(box: Sandbox) -> None:
     volume.wait_until_healed()
     assert_new_mount_has(model, volume)
     assert alarms(volume) == 0
+
+
+@timeout(180)
+def test_a_client_that_may_only_read_avoids_a_reverted_brick(box: Sandbox) -> None:
+    volume, model, snapshot = start(box, "replica3"), box.local("model"), box.local("snapshot") / "image"
+    volume.node.gluster("pool", "secure")
+    credential, mount = authorize(volume, "reader", "read-only"), volume.node.mount(volume.node, volume.name)
+    for top in (model, mount.path):
+        fill(top)
+    copy_disk(volume, volume.disks[0].image, snapshot)
+    volume.wait_for_bricks(mount, 3)
+    for top in (model, mount.path):
+        change(top)
+    mount.unmount()
+    volume.wait_until_healed()
+    volume.set("cluster.self-heal-daemon", "off")
+    copy_disk(volume, snapshot, volume.disks[0].image)
+    assert_same(model, mount_with(box.node(glusterd=False), volume, credential).path)
+    assert alarms(volume) == 0, "the reader must have been the first to notice"
