@@ -76,7 +76,8 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
 
 /// To be called before a brick starts, with the outcome of its last stop. It records the two losses
 /// that the brick would take for a mere kill: a failed sync that is not recorded yet, and a restore
-/// from a copy that was made while the brick ran on this mount. Returns whether it found one. Blocks.
+/// from a copy that was made while the brick ran on this mount. Returns whether it found one.
+/// Blocks.
 /// errors  the record cannot be written, and the brick must not start
 inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome last) {
   std::optional<RecoveryRecord> record =

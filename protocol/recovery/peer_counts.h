@@ -19,7 +19,7 @@ inline constexpr std::uint32_t update_ipc = 0x41524521;
 
 /// In both requests: a text without spaces that names the volume, this brick and its peer.
 inline constexpr KeyName pair{"ashlar.count-pair"};
-/// In both requests, with any value: the brick should raise its count although it has not restarted.
+/// In both requests, with any value: the brick raises its count although it has not restarted.
 inline constexpr KeyName renew{"ashlar.count-renew"};
 /// The brick's count for this peer, which is on its disk. It is absent if no count can contradict
 /// the brick, because the brick is new or knows that it has been reverted.

@@ -186,7 +186,9 @@ def test_a_client_that_may_only_read_avoids_a_reverted_brick(box: Sandbox) -> No
         change(top)
     mount.unmount()
     volume.wait_until_healed()
-    volume.set("cluster.self-heal-daemon", "off")
+    daemon = int(next(volume.node.file("/run/gluster/shd").rglob("*.pid")).read_text())
+    os.kill(daemon, signal.SIGSTOP)  # it carries the counts even while heal is disabled
     copy_disk(volume, snapshot, volume.disks[0].image)
     assert_same(model, mount_with(box.node(glusterd=False), volume, credential).path)
     assert alarms(volume) == 0, "the reader must have been the first to notice"
+    os.kill(daemon, signal.SIGCONT)

@@ -36,7 +36,7 @@ class RevertedBrickTest : public GroupTest {
   }
   static void copy_tree(const std::string& from, const std::string& to) {
     fs::remove_all(to);
-    // NOLINTNEXTLINE(cert-env33-c,concurrency-mt-unsafe): cp keeps xattrs and hard links
+    // NOLINTNEXTLINE(bugprone-command-processor): cp keeps xattrs and hard links
     ASSERT_EQ(std::system(fmt::format("cp -a '{}' '{}'", from, to).c_str()), 0);
   }
   std::string backup_of(std::size_t brick) const {
