@@ -261,10 +261,23 @@ bool Worker::has_lost_lock(const Gfid& gfid, Errno code) const {
          std::ranges::any_of(opened_, is_locked);
 }
 
+void Worker::note_lookup(const std::string& path, const Session::Place& place) {
+  const auto fits = [&](const State& state) {
+    if (!state.find(path)) return !place.stat;
+    return place.stat && state.names.at(path) == place.stat->gfid;
+  };
+  domain_->seen(fits,
+                fmt::format("{} finds {} at {}", user_,
+                            place.stat ? place.stat->gfid.text().substr(0, 8) : "nothing", path));
+}
+
 std::optional<Session::Place> Worker::find(const std::string& path, const Step& step,
                                            const std::string& what) {
   auto found = session_->find(path);
-  if (found) return *std::move(found);
+  if (found) {
+    note_lookup(path, *found);
+    return *std::move(found);
+  }
   said(what + ", looked up", &found.error());
   has_failed_lookup_ = is_uncertain(found.error().code);
   if (!has_failed_lookup_) refused(step, found.error().code, what);
@@ -273,7 +286,10 @@ std::optional<Session::Place> Worker::find(const std::string& path, const Step& 
 
 std::optional<Session::Place> Worker::find_quietly(const std::string& path) {
   auto found = session_->find(path);
-  if (found) return found->stat ? std::optional(*std::move(found)) : std::nullopt;
+  if (found) {
+    note_lookup(path, *found);
+    return found->stat ? std::optional(*std::move(found)) : std::nullopt;
+  }
   said("look up " + path, &found.error());
   has_failed_lookup_ = is_uncertain(found.error().code);
   return {};
@@ -428,11 +444,12 @@ void Worker::look() {
            (stat.nlink == links ||
             (is_tolerant && (may_miscount || (may_have_old_name && stat.nlink == links + 1))));
   };
-  if (domain_->may([&](const State& state) { return fits_if(false, state); })) return;
-  if (stat.is_dir())
-    reached("tolerated: an old mode of a directory");
-  else
-    reached("tolerated: an old link count");
+  if (!domain_->may([&](const State& state) { return fits_if(false, state); })) {
+    if (stat.is_dir())
+      reached("tolerated: an old mode of a directory");
+    else
+      reached("tolerated: an old link count");
+  }
   const auto fits = [&](const State& state) { return fits_if(true, state); };
   domain_->seen(fits, fmt::format("{} sees {} {} mode {:o} size {} links {}", user_, path,
                                   stat.gfid.text().substr(0, 8), stat.mode, stat.size, stat.nlink));

@@ -126,6 +126,8 @@ class Worker {
   std::string free_path();
   /// Looks the path up, and tells the model nothing.
   std::optional<Session::Place> find_quietly(const std::string& path);
+  /// Checks the answer of a lookup, which also fixes the outcome of a change of that name in doubt.
+  void note_lookup(const std::string& path, const Session::Place& place);
   /// Looks the path up. Without a value when it is not there, or nobody knows; what POSIX says of
   /// `step` then was compared with the model.
   std::optional<Session::Place> find(const std::string& path, const Step& step,
