@@ -80,6 +80,7 @@ struct Shape {
   bool has_shared_hosts = false;      ///< A client dies together with bricks.
   bool interrupts_recovery = false;   ///< A power loss or a reboot comes during recovery.
   bool has_wrong_clocks = false;      ///< The servers boot a month behind or hours ahead.
+  bool has_small_appends = false;     ///< A checkpoint falls between two appends to a stripe.
   bool has_reverts = false;           ///< Disks return to an earlier state.
   bool has_full_disks = false;        ///< Bricks start, sync and stop on full disks.
   bool has_killed_bricks = false;     ///< Their servers may reboot cleanly afterwards.

@@ -52,6 +52,7 @@ class OutageHistory {
     std::vector<Event> events(2, &OutageHistory::lose_power);
     if (shape_.has_wrong_clocks) events.push_back(&OutageHistory::reboot_rack);
     if (shape_.has_killed_bricks) events.push_back(&OutageHistory::kill_bricks);
+    if (shape_.has_small_appends) events.insert(events.end(), 2, &OutageHistory::lose_appends);
     // A brick that is not healed counts as failed, so the other events need a healthy volume.
     if (is_healed_) {
       if (shape_.has_absences) events.insert(events.end(), 2, &OutageHistory::lose_servers);
@@ -75,6 +76,9 @@ class OutageHistory {
   }
   Servers any_servers() { return draw_servers(1 + random_.below(shape_.replica - 1)); }
   Servers spare_servers() { return draw_servers(random_.one_in(3) ? 1 : redundancy()); }
+  Servers servers_to_leave_off() {
+    return is_healed_ && shape_.has_absences && random_.one_in(2) ? spare_servers() : Servers();
+  }
 
   // --- The application ---
 
@@ -159,9 +163,7 @@ class OutageHistory {
 
   void lose_power() {
     work_for_a_while();
-    Servers servers = rack_.running();
-    const bool leaves_some_off = is_healed_ && shape_.has_absences && random_.one_in(2);
-    const Servers left_off = leaves_some_off ? spare_servers() : Servers();
+    const Servers servers = rack_.running(), left_off = servers_to_leave_off();
     rack_.commit_journals(servers);
     if (random_.one_in(3)) {
       interrupt_work([&] { cut_all_power(); });
@@ -173,12 +175,33 @@ class OutageHistory {
       });
       cut_all_power();
     }
+    restore_power(servers, left_off);
+  }
+
+  /// The second append changes a stripe in place, which a disk can write back without its journal.
+  void lose_appends() {
+    const Servers servers = rack_.running(), left_off = servers_to_leave_off();
+    await_checkpoints();
+    this_fiber::sleep_for(30s + 1s * random_.below(28));
+    const Mix mix = random_.one_in(2) ? Mix::copies : Mix::data;
+    user_.act(mix, random_.one_in(3));
+    user_.append_more();
+    await_checkpoints();
+    rack_.commit_journals(servers);
+    reached("a checkpoint falls between two small appends");
+    user_.append_more();
+    this_fiber::sleep_for(draw_time(12));
+    cut_all_power();
+    restore_power(servers, left_off);
+  }
+
+  void restore_power(Servers servers, const Servers& left_off) {
     tree_.lose_unsynced();
     if (!away_.empty()) reached("the power fails while a server is away");
-    if (leaves_some_off) reached("a server stays away after a power loss");
+    if (!left_off.empty()) reached("a server stays away after a power loss");
     for (const std::size_t server : left_off) away_.insert(servers.extract(server));
     note_event("a power loss");
-    if (!leaves_some_off && random_.one_in(3)) servers.merge(away_);
+    if (left_off.empty() && random_.one_in(3)) servers.merge(away_);
     if (shape_.interrupts_recovery && random_.one_in(2)) interrupt_recovery(servers);
     boot(servers);
   }

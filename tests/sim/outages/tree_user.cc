@@ -53,6 +53,12 @@ void TreeUser::act(Mix mix, bool syncs) {
   run(choices[random_.below(choices.size())]);
 }
 
+void TreeUser::append_more() {
+  random_ = plan_.fork();
+  syncs_ = false;
+  run(&TreeUser::append_to_last);
+}
+
 void TreeUser::sync_files() {
   syncs_ = true;
   run(&TreeUser::sync_each_file);
@@ -254,6 +260,12 @@ Result<Void> TreeUser::append() {
 }
 
 Result<Void> TreeUser::append_to_log() { return append_to(log_path, 1 + random_.below(4)); }
+
+Result<Void> TreeUser::append_to_last() {
+  const auto last = tree_.paths.find(last_path_);
+  const bool is_file = last != tree_.paths.end() && !tree_.objects.at(last->second).is_dir;
+  return append_to(is_file ? last_path_ : log_path, 1 + random_.below(4));
+}
 
 Result<Void> TreeUser::append_to(const std::string& path, std::size_t count) {
   TRY(const Place place, find(path));

@@ -23,6 +23,8 @@ class TreeUser {
   void prepare();
   /// Carries out one operation, and syncs its result if `syncs` is set.
   void act(Mix mix, bool syncs);
+  /// Appends a few records to the file of the last operation, without a sync.
+  void append_more();
   /// Syncs every file, without a change.
   void sync_files();
   /// See inspect_tree().
@@ -60,6 +62,7 @@ class TreeUser {
 
   Result<Void> append();
   Result<Void> append_to_log();
+  Result<Void> append_to_last();
   Result<Void> append_to(const std::string& path, std::size_t count);
   Result<Void> overwrite();
   Result<Void> truncate();
