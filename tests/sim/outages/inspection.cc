@@ -68,6 +68,7 @@ class Inspection {
     const auto found = session_.make(loc, session_.graph().lane().new_gfid(), Lookup{});
     if (!found && found.error() != Errno::noent) return failed("look up", found.error());
     const Gfid gfid = found ? found->stat.gfid : Gfid::null();
+    if (found && !tree_.objects.contains(gfid) && !tree_.is_needed(name)) adopt(target, gfid);
     if (!target.allows(gfid)) {
       is_complete_ = false;
       return wrong("/{} has lost a change of names that {}: it leads to {} instead of {}", path,
@@ -83,6 +84,15 @@ class Inspection {
     if (const Result<Void> read = check_object(path, inode, found->stat); !read)
       return failed("read", read.error());
     tree_.paths[path] = gfid;
+  }
+
+  /// A journal can commit a new name without its gfid, and a lookup then assigns another one.
+  void adopt(Promise<Gfid>& target, const Gfid& gfid) {
+    const Gfid created = *target.values().rbegin();
+    if (created.is_null()) return;
+    reached("tolerated: a creation that was never synced survives with another gfid");
+    tree_.objects[gfid] = tree_.objects.at(created);
+    target.set(false, gfid);
   }
 
   Result<Void> check_object(const std::string& path, const InodePtr& inode, const Iatt& stat) {
