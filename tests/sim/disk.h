@@ -4,6 +4,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/rebalance_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::sim {
 
@@ -25,6 +26,9 @@ class Disk final : public EveryFopXlator<Disk> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if (faults && (faults->is_hung || (faults->is_frozen && writes(op)))) await_recovery();
+    // Only a simulated brick goes on after a kill, and it asserts that this request succeeds.
+    if constexpr (std::same_as<F, Ipc>)
+      if (op.op == recovery_keys::set_epochs_ipc) return next(call, op);
     if (is_killed) return raise(Errno::notconn, "the process was killed");
     if (faults && faults->delay > Nanos(0)) this_fiber::sleep_for(faults->delay);
     if constexpr (AnyOf<F, Write, Create, Mknod, Mkdir, Symlink, Fallocate, CopyFileRange>)

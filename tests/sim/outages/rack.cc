@@ -90,6 +90,8 @@ Rack::Snapshots Rack::take_snapshots(const Servers& servers) {
 void Rack::revert(const Servers& servers, const Snapshots& snapshots) {
   on_bricks(servers, "return to the snapshot",
             [&](std::size_t brick) { cluster_.file_system(brick).restore(snapshots.at(brick)); });
+  // Like a reboot, a restore outlasts the leases that the brick has granted.
+  if (cluster_.shape().has_delegations()) this_fiber::sleep_for(delegation::lease_time);
 }
 
 void Rack::replace_disks(const Servers& servers) {
