@@ -26,11 +26,17 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])
 test('cluster-sim-drawn', cluster_sim, timeout: 300,
-  args: ['--seeds', '1-24', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
+  args: ['--seeds', '1-22', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
     '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
+test('cluster-sim-outages', cluster_sim, timeout: 300,
+  args: ['--volume', 'disperse3+outages,away,host,again,clocks,revert,full,kills,appends', '--seeds', '1-5',
+    '--expect', 'everything is read while a server is away', '--expect', 'a client dies together with bricks',
+    '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
+    '--expect', 'a disk returns to the state of a stopped brick', '--expect', 'a checkpoint falls between two small appends',
+    '--expect', 'servers reboot cleanly after their bricks were killed'])
 if is_sanitized
-  test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '25-120'], suite: 'long', timeout: 3600)
+  test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '23-120'], suite: 'long', timeout: 3600)
 endif
 test('cluster-sim-sweep', find_program('python3'), args: [files('sweep_test.py'), cluster_sim], timeout: 300)
 test('cluster-sim-campaign', find_program('python3'), args: files('campaign_test.py'))

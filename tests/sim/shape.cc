@@ -173,6 +173,9 @@ Result<Shape> draw_shape(std::uint64_t seed, std::optional<std::string_view> lay
   } else if (kind == 1 && shape.has_redundancy()) {
     shape.guarantee = Guarantee::redundancy;
     shape.name += "+redundancy";
+  } else if (kind == 2 && can_have_outages(shape)) {
+    shape.guarantee = Guarantee::outages;
+    shape.name += "+outages";
   }
   for (const Feature& feature : features) {
     const bool is_needed = shape.has_classes && feature.is_on == &Shape::grows;
