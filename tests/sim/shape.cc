@@ -105,6 +105,7 @@ constexpr std::array features = {
     Feature{"full", &Shape::has_full_disks, 30, has_outages},
     Feature{"kills", &Shape::has_killed_bricks, 40, has_outages},
     Feature{"no-mount-id", &Shape::lacks_mount_identity, 20, has_outages},
+    Feature{"appends", &Shape::has_small_appends, 30, has_outages},
 };
 
 std::unexpected<Error> bad_name(std::string text) {
@@ -172,6 +173,9 @@ Result<Shape> draw_shape(std::uint64_t seed, std::optional<std::string_view> lay
   } else if (kind == 1 && shape.has_redundancy()) {
     shape.guarantee = Guarantee::redundancy;
     shape.name += "+redundancy";
+  } else if (kind == 2 && can_have_outages(shape)) {
+    shape.guarantee = Guarantee::outages;
+    shape.name += "+outages";
   }
   for (const Feature& feature : features) {
     const bool is_needed = shape.has_classes && feature.is_on == &Shape::grows;
