@@ -70,7 +70,7 @@ Result<Void> salvage_before_rollback(const Brick& brick, const Gfid& gfid, const
                                       O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (!contents.copy) return fail(last_errno());
   Result<Void> kept = fill_salvaged_copy(file, st, ranges, contents);
-  if (kept) kept = brick.salvage().keep_rolled_back(unfinished, gfid);
+  if (kept) kept = brick.salvage().keep_rolled_back(unfinished, gfid, st.st_ctime);
   if (!kept) {
     ::unlinkat(unfinished.dirfd(), unfinished.name(), 0);  // the next start removes a leftover
     return kept;

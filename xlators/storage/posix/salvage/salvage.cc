@@ -89,16 +89,18 @@ Result<Void> Salvage::keep(const Node& file, const Gfid& gfid) {
   if (found == Errno::noent || st.st_nlink > 1) return Void{};
   TRY(const bool is_wanted, is_worth_keeping(file, st));
   if (!is_wanted) return Void{};
-  Result<Void> admitted = admit(file, gfid, st);
+  Result<Void> admitted = admit(file, st, {.removed_s = now_s_(), .gfid = gfid});
   if (admitted || !is_lack_of_space(admitted.error().code)) return admitted;
   log_.warning("salvage has no room for <gfid:{}>, which a repair has removed", gfid.text());
   return Void{};
 }
 
-Result<Void> Salvage::keep_rolled_back(const Node& copy, const Gfid& gfid) {
+Result<Void> Salvage::keep_rolled_back(const Node& copy, const Gfid& gfid, std::int64_t changed_s) {
   struct stat st{};
   if (const Errno found = copy.stat(st); found != Errno::ok) return fail(found);
-  return admit(copy, gfid, st, true);
+  // If the server has booted with a slow clock, its correction must not expire the copy at once.
+  return admit(copy, st,
+               {.removed_s = std::max(now_s_(), changed_s), .gfid = gfid, .is_rolled_back = true});
 }
 
 Result<std::uint64_t> Salvage::capacity_bytes() const {
@@ -106,14 +108,14 @@ Result<std::uint64_t> Salvage::capacity_bytes() const {
   return capacity_of(disk);
 }
 
-Result<Void> Salvage::admit(const Node& file, const Gfid& gfid, const struct stat& st,
-                            bool is_rolled_back) {
+Result<Void> Salvage::admit(const Node& file, const struct stat& st, Entry entry) {
+  const Gfid& gfid = entry.gfid;
   TRY(const struct statvfs disk, measure());
   const std::uint64_t bytes_max = capacity_of(disk);
   std::uint64_t files_max = salvage_files_max;
   if (disk.f_files > 0)
     files_max = std::min<std::uint64_t>(files_max, disk.f_files / (100 / salvage_percent_max));
-  Entry entry{now_s_(), gfid, static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE, is_rolled_back};
+  entry.allocated_bytes = static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE;
   if (entry.allocated_bytes > bytes_max) return fail(Errno::nospc);
   const std::lock_guard lock(mutex_);
   // Two copies of one file get different times, which say which is the later.

@@ -46,8 +46,9 @@ class Salvage {
   /// Moves a file here if it has content and `file` is its only link. Otherwise, and if the disk is
   /// full, the file stays for the caller to remove.
   Result<Void> keep(const Node& file, const Gfid& gfid);
-  /// Moves the copy of a fragment here. errors  nospc: it is too large · those of the file system
-  Result<Void> keep_rolled_back(const Node& copy, const Gfid& gfid);
+  /// Moves the copy of a fragment here. `changed_s` is the fragment's ctime.
+  /// errors  nospc: it is too large · those of the file system
+  Result<Void> keep_rolled_back(const Node& copy, const Gfid& gfid, std::int64_t changed_s);
   /// Records that a file which is about to enter the unlink directory must be kept. Returns false
   /// if it has no content, or the disk is full.
   Result<bool> mark(const Node& file, const struct stat& st, const Gfid& gfid);
@@ -74,8 +75,7 @@ class Salvage {
 
  private:
   Result<bool> is_worth_keeping(const Node& file, const struct stat& st) const;
-  Result<Void> admit(const Node& file, const Gfid& gfid, const struct stat& st,
-                     bool is_rolled_back = false);
+  Result<Void> admit(const Node& file, const struct stat& st, Entry entry);
   Result<struct statvfs> measure() const;
   bool lacks(std::uint64_t wanted_bytes, double wanted_percent);
   void evict_for(std::uint64_t wanted_bytes, double wanted_percent);

@@ -195,8 +195,13 @@ TEST_F(WriteEpochsTest, SalvageKeepsTheFragmentsFromBeforeARollback) {
       scene.stop_client();
       Image before = Image::of(scene.path(1));
       before.xattrs["trusted.ec.synced"].clear();
+      // The servers boot with a slow clock, which is corrected after the rollback.
+      auto& lane = static_cast<SimLane&>(Lane::current());
+      lane.shift_clock(-30 * 24h);
       group.start_all();
       ASSERT_TRUE(read_anew(group) == scene.content);
+      lane.shift_clock(30 * 24h);
+      this_fiber::sleep_for(1min);
       const std::string salvage = scene.path(1, ".glusterfs/salvage/");
       const auto names = list_directory(salvage).value_or(std::vector<std::string>());
       ASSERT_EQ(names.size(), 1U);
