@@ -4,13 +4,17 @@ fault at a time (tests/sim/mutants/*.patch), and demands that a simulator finds 
 
     tests/sim/mutants.py BUILD-DIRECTORY [NAME...]      # all, or those named
 
-Only the units that a patch affects are compiled, with the commands that the build directory uses for them. They are
-linked into modules of their own, which the simulator loads in place of the sound ones; for core and rpc, into a library that
-is preloaded; for glusterd, checksums and the volume check, into a test program of its own. Sources and build directory
-stay as they are.
+The changed code is compiled with the commands of the build directory. It is linked into modules of its own, which the
+simulator loads in place of the sound ones; for core and rpc, into a library that is preloaded; for glusterd, checksums
+and the volume check, into a test program of its own. Sources and build directory stay as they are.
+
+The first attempt compiles only the patched sources, links them ahead of their units, and searches briefly. A call that
+the compiler has inlined escapes such a mutant. The second attempt therefore compiles the whole units, and only that
+attempt can report a survivor. A patch of a header begins with the second attempt.
 
 By default, 2,000 drawn histories of the cluster simulator must find the fault. Lines ahead of the change can narrow the
 search: "volume: NAME" names a configuration or one of the PROGRAMS, and "seeds: N" gives another number of histories.
+The search begins with the seed that last caught the mutant on this machine, and with that of a line "seed: N".
 """
 
 import functools
@@ -31,6 +35,8 @@ ROOT = HERE.parent.parent
 POOL_SIM = "tests/sim/pool/pool_sim"
 POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
 PRELOADED = ("core/libashlar-core.so", "rpc/libashlar-rpc.so")
+STORED_SEEDS = Path("/var/tmp/ashlar-checks/mutant-seeds")
+FIRST_ATTEMPT_SEEDS = 100  # these take about as long as the compilation of a large unit
 # The other programs that find faults, with their arguments for one seed.
 PROGRAMS = {
     "pool": (POOL_SIM, "--commands 300 --seeds {0}-{0}"),
@@ -69,6 +75,16 @@ def hunt_of(patch):
     return (named.group(1) if named else None), (int(counted.group(1)) if counted else 2000)
 
 
+def known_seeds(patch):
+    """The seeds that have caught the mutant before."""
+    texts = [path.read_text() for path in (STORED_SEEDS / patch.stem, patch) if path.exists()]
+    return list(dict.fromkeys(int(seed) for text in texts for seed in re.findall(r"^seed: (\d+)$", text, re.M)))
+
+
+def patched_files(patch):
+    return re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
+
+
 def ninja(build, *words):
     return subprocess.run(["ninja", "-C", build, "-t", *words], check=True, capture_output=True, text=True).stdout
 
@@ -97,13 +113,14 @@ def objects_of(build, word):
     return [word] if word.endswith(".o") else []
 
 
-def compile_mutant(build, output, scratch, names):
-    """Compiles one object from the patched copies in `scratch`, and returns its path."""
+def compile_mutant(build, output, scratch, names, is_partial):
+    """Compiles one object from the copies in `scratch`, and returns its path. A partial object has only these copies."""
     entry = compile_commands(build)[output]
     file = Path(os.path.normpath(build / entry["file"]))
     is_unity = re.search(r"-unity\d+\.cpp$", file.name)
     sources = [os.path.normpath(name) for name in re.findall(r"#include\s*<(.+)>", file.read_text())] if is_unity else [str(file)]
     copies = {str(ROOT / name): scratch / name for name in names}
+    sources = [source for source in sources if source in copies or not is_partial]
     unit = scratch / (output.replace("/", "-") + ".cpp")
     unit.write_text("".join(f'#include "{copies.get(source, source)}"\n' for source in sources))
     command = shlex.split(entry["command"])
@@ -112,24 +129,26 @@ def compile_mutant(build, output, scratch, names):
     # The flags that write dependencies would overwrite the build directory's.
     command[command.index("-MF") + 1] = f"{unit}.d"
     # A mutant may leave something unused.
-    subprocess.run([*command, "-iquote", scratch, "-w"], cwd=build, check=True, env=dict(os.environ, CCACHE_DISABLE="1"))
+    subprocess.run([*command, "-iquote", scratch, "-w"], cwd=build, check=True, capture_output=is_partial,
+                   env=dict(os.environ, CCACHE_DISABLE="1"))
     return f"{unit}.o"
 
 
-def build_mutant(build, patch, scratch):
+def build_mutant(build, patch, scratch, is_partial=False, is_patched=True):
     """Builds what the patch changes below `scratch`, and returns the environment in which programs use it."""
-    names = re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.M)
+    names = patched_files(patch)
     for name in names:
         (scratch / name).parent.mkdir(parents=True, exist_ok=True)
         (scratch / name).write_bytes((ROOT / name).read_bytes())
-    subprocess.run(["patch", "-s", "-p1", "-d", scratch, "-i", patch], check=True)
+    if is_patched:
+        subprocess.run(["patch", "-s", "-p1", "-d", scratch, "-i", patch], check=True)
     changed = {str(ROOT / name) for name in names}
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
     targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
                else [CLUSTER_SIM] if names[0].startswith("client/check/")
                else [*PRELOADED, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
-    mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names))
+    mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names, is_partial))
     linked = []
     for target in filter(lambda one: (build / one).exists(), targets):
         words = link_command(build, target)
@@ -141,10 +160,14 @@ def build_mutant(build, patch, scratch):
         link = []
         for word in words:
             objects = objects_of(build, word)
-            parts = [mutated(one) if one in affected else one for one in objects] if affected.intersection(objects) else [word]
-            link += [part for part in parts if not (part.endswith(".o") and part in link)]
+            parts = [word]
+            if affected.intersection(objects):
+                parts = [mutated(one) if one in affected else one for one in objects]
+                parts += objects if is_partial else []  # the linker takes the first definition of a symbol
+            link += [part for part in dict.fromkeys(parts) if not (part.endswith(".o") and part in link)]
         link[link.index("-o") + 1] = str(copy)
-        subprocess.run(link, cwd=build, check=True)
+        link += ["-Wl,--allow-multiple-definition"] if is_partial else []
+        subprocess.run(link, cwd=build, check=True, capture_output=is_partial)
         linked.append(target)
     if not linked:
         sys.exit(f"{patch.name} changes nothing that {build} has built")
@@ -156,14 +179,14 @@ def build_mutant(build, patch, scratch):
 def hunt_with_program(build, scratch, environment, volume, seeds):
     program, arguments = PROGRAMS[volume]
     mutant = scratch / "built" / program
-    for seed in range(1, seeds + 1):
+    for seed in seeds:
         words = shlex.split(arguments.format(seed))
         command = [mutant if mutant.exists() else build / program, *words]
         if subprocess.run(command, env=environment, capture_output=True, timeout=3600).returncode == 0:
             continue
         if subprocess.run([build / program, *words], capture_output=True, timeout=3600).returncode != 0:
             sys.exit(f"{program} fails at seed {seed} without any mutant: that comes first")
-        return f"{volume}, seed {seed}"
+        return seed, f"{volume}, seed {seed}"
     return None
 
 
@@ -173,15 +196,41 @@ def hunt_with_histories(build, scratch, environment, volume, seeds):
     program = [build / CLUSTER_SIM, *chosen]
     relinked = scratch / "built" / CLUSTER_SIM
     mutant = [relinked, *chosen] if relinked.exists() else program
-    first = 1
-    while first <= seeds:
-        *_, last = histories([*mutant, "--until-failure", "--seeds", f"{first}-{seeds}"], environment)
+    first = seeds.start
+    while first in seeds:
+        *_, last = histories([*mutant, "--until-failure", "--seeds", f"{first}-{seeds[-1]}"], environment)
         if last["problem"]:
             sound, = histories([*program, "--seeds", str(last["seed"])])
             if not sound["problem"]:
-                return f"{last['volume']}, seed {last['seed']}: {last['problem'].splitlines()[0][:100]}"
+                return last["seed"], f"{last['volume']}, seed {last['seed']}: {last['problem'].splitlines()[0][:100]}"
         first = last["seed"] + 1
     return None
+
+
+def attempt(build, patch, searches, **how):
+    """Builds the mutant and tries each range of seeds. Returns the seed that catches it and a description, or None."""
+    volume = hunt_of(patch)[0]
+    hunt = hunt_with_program if volume in PROGRAMS else hunt_with_histories
+    with tempfile.TemporaryDirectory(prefix="ashlar-mutant-") as scratch:
+        environment = build_mutant(build, patch, Path(scratch), **how)
+        return next(filter(None, (hunt(build, Path(scratch), environment, volume, seeds) for seeds in searches)), None)
+
+
+def catch(build, patch):
+    """Makes both attempts if necessary, and returns the result of the last."""
+    seeds = range(1, hunt_of(patch)[1] + 1)
+    known = [range(seed, seed + 1) for seed in known_seeds(patch) if len(seeds) > 1]
+    if all(name.endswith(".cc") for name in patched_files(patch)):
+        try:
+            caught = attempt(build, patch, [*known, seeds[:FIRST_ATTEMPT_SEEDS]], is_partial=True)
+            # A source that is linked twice has its static variables twice, which alone could cause a failure.
+            if caught and not attempt(build, patch, [range(caught[0], caught[0] + 1)], is_partial=True, is_patched=False):
+                return caught
+            reason = "fail even without the patch" if caught else "show no fault"
+        except subprocess.CalledProcessError:
+            reason = "do not build"
+        print(f"{patch.stem}: its sources alone {reason}; compiling their whole units", flush=True)
+    return attempt(build, patch, [*known, seeds])
 
 
 def main():
@@ -192,12 +241,10 @@ def main():
     escaped = []
     for patch in patches:
         began = time.monotonic()
-        volume, seeds = hunt_of(patch)
-        with tempfile.TemporaryDirectory(prefix="ashlar-mutant-") as scratch:
-            environment = build_mutant(build, patch, Path(scratch))
-            caught = (hunt_with_program(build, Path(scratch), environment, volume, seeds) if volume in PROGRAMS
-                      else hunt_with_histories(build, Path(scratch), environment, volume, seeds))
-        verdict = f"caught by {caught}" if caught else f"NOT caught in {seeds} seeds"
+        if caught := catch(build, patch):
+            STORED_SEEDS.mkdir(parents=True, exist_ok=True)
+            (STORED_SEEDS / patch.stem).write_text(f"seed: {caught[0]}\n")
+        verdict = f"caught by {caught[1]}" if caught else f"NOT caught in {hunt_of(patch)[1]} seeds"
         print(f"{patch.stem}: {verdict} ({time.monotonic() - began:.0f} s)", flush=True)
         if not caught:
             escaped.append(patch.stem)
