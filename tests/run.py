@@ -291,6 +291,8 @@ def main():
     if options.inside:
         return run_inside(options)
     os.environ["ASHLAR_STRICT_INVARIANTS"] = "1"
+    if sys.pycache_prefix:
+        os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or each sandbox would compile the standard library again
     sandboxes, left_out = leave_out(select(options), options.without)
     if os.geteuid() != 0 and sandboxes and not options.list:
         sys.exit("these tests mount file systems and make namespaces: run them as root")
