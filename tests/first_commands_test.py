@@ -82,6 +82,13 @@ class Scripts(unittest.TestCase):
         self.assertRegex(calls, "(?s)install-deps --tests.*unit.py .*--without xattrs.*run.py .*--without xattrs")
         self.assertNotRegex(calls, r"\blint\b")
 
+    def test_a_linter_that_fails_beside_the_tests_fails_the_run(self):
+        for name in ("tools/check-machine", "bin/git", "bin/ninja"):
+            self.replace(name)
+        for code, failed in (("", 0), ("echo FAIL format; exit 1", 1), ("exit 1", 1)):
+            self.replace("tools/lint", code)
+            self.assertIn(f"5 passed, {failed} failed", self.call(failed, "tools/test", "lint", "unit")[0])
+
     def test_the_deep_suite_gets_its_arguments(self):
         for words in ("e2e --deep -k lock", "--oldest 5"):
             self.assertEqual(self.call(0, "tools/test", *words.split())[1], f"rotation.py {words}\n")

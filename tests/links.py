@@ -7,6 +7,7 @@ other files it checks citations of the manual.
 """
 
 import fnmatch
+import functools
 import posixpath
 import re
 import sys
@@ -29,6 +30,7 @@ def blank(match):
     return re.sub(r"[^\n]", " ", match.group())
 
 
+@functools.cache
 def anchors(page):
     """Returns the anchors that GitHub gives to the headings of a page."""
     found = set(re.findall(r'<a (?:id|name)="([^"]+)"', page))
@@ -59,6 +61,7 @@ class Tree:
             while path:
                 self.paths.add(path)
                 path = posixpath.dirname(path)
+        self.endings = {path.split("/", depth)[-1] for path in self.paths for depth in range(path.count("/") + 1)}
 
     def has_link_target(self, folder, link):
         name, _, anchor = unquote(link).partition("#")
@@ -78,7 +81,7 @@ class Tree:
         # A page may leave out leading folders (the type protocol/client is in xlators/), and a header's suffix.
         name = name.rstrip("/")
         patterns = (name, f"*/{name}", f"{name}.h")
-        return not any(fnmatch.filter(self.paths, pattern) for pattern in patterns)
+        return name not in self.endings and not any(fnmatch.filter(self.paths, pattern) for pattern in patterns)
 
     def check_page(self, path):
         text = FENCED_BLOCK.sub(blank, self.files[path])
@@ -94,7 +97,7 @@ class Tree:
 
     def check_citations(self, path):
         text = self.files[path]
-        for found in CITATION.finditer(text):
+        for found in CITATION.finditer(text) if "docs/" in text else ():
             if not self.has_link_target("", found.group()):
                 yield f"{path}:{line_number(text, found.start())}: no such page: {found.group()}"
 

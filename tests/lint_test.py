@@ -12,6 +12,7 @@ from unittest import mock
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "tools"))
 import lint_new  # noqa: E402
+from lint_stamps import Linter  # noqa: E402
 
 
 class NewFiles(unittest.TestCase):
@@ -80,6 +81,37 @@ class NewFiles(unittest.TestCase):
         self.assertFalse(passes())
         self.commit({"new-a.cc": "int __in_source;\n"})
         self.assertFalse(passes())
+
+    def files_read(self, method, has_passed=True, version="1"):
+        """Checks two files with a linter that dislikes the word "bad", and returns the files that it was given."""
+        os.environ["CCACHE_DIR"] = os.path.abspath("cache")
+        Path("log").write_text("")
+        with mock.patch("lint_stamps.version_of", return_value=version):
+            linter = Linter(["sh", "-c", 'echo "$@" >log; ! grep -q bad "$@"', "sh"], ["settings"])
+        self.assertEqual(method(linter, ["a.cc", "b.cc"]), has_passed)
+        return Path("log").read_text().split()
+
+    def test_a_pass_holds_for_one_content_version_and_configuration(self):
+        both = ["a.cc", "b.cc"]
+        for method, after_change in ((Linter.check_each, ["b.cc"]), (Linter.check_together, both)):
+            self.commit({"b.cc": "", "settings": ""})
+            self.assertEqual(self.files_read(method), both)
+            self.assertEqual(self.files_read(method), [])
+            self.assertEqual(self.files_read(method, version="2"), both)
+            self.commit({"settings": "stricter"})
+            self.assertEqual(self.files_read(method), both)
+            self.commit({"b.cc": "bad"})
+            for _ in range(2):
+                self.assertEqual(self.files_read(method, has_passed=False), after_change)
+
+    def test_gcc_notices_a_changed_header(self):
+        os.environ["CCACHE_DIR"] = os.path.abspath("cache")
+        os.mkdir("build")
+        command = ["g++", "-fsyntax-only", "-xc++", "-c", os.devnull, "-include", "../a.cc"]
+        self.commit({"a.cc": '#include "a.h"\nint a = b;\n', "a.h": "int b;\n"})
+        self.assertTrue(lint_new.parses_with_gcc(command))
+        self.commit({"a.h": ""})
+        self.assertFalse(lint_new.parses_with_gcc(command))
 
 
 if __name__ == "__main__":

@@ -97,7 +97,7 @@ DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.M)
 
 
 def blank(match):
-    return re.sub(r"[^\n]", " ", match.group())
+    return "\n".join([" " * len(line) for line in match.group().split("\n")])
 
 
 def code_of(text):
@@ -186,6 +186,8 @@ def check_lines(path, text):
     lines = text.split("\n")
     if text.count("\n") > FILE_LINES_MAX:
         yield f"{path}: more than {FILE_LINES_MAX} lines; split it by group of operations"
+    if max(map(len, lines)) <= COMMENT_COLUMNS_MAX:
+        return
     comments = COMMENT_OR_LITERAL.sub(lambda found: found.group() if found.group()[0] == "/" else blank(found), text)
     for number, (line, comment) in enumerate(zip(lines, comments.split("\n")), 1):
         if len(line) > COMMENT_COLUMNS_MAX and "//" in comment and "NOLINT" not in comment:
@@ -216,6 +218,9 @@ def check_functions(codes, allowed):
 
 def check_words(path, text):
     """Finds retired words in the file's name and text, also as parts of snake_case and CamelCase names."""
+    letters = WIRE_NAME.sub("", f"{path}\n{text}").lower()
+    if not any(re.search(pattern.replace(" ", "[^a-z]*"), letters) for pattern in RETIRED_WORDS):
+        return  # splitting the lines into words takes much longer
     for number, line in enumerate([path, *text.split("\n")]):
         words = " ".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", WIRE_NAME.sub("", line))).lower()
         if found := RETIRED.search(words):

@@ -7,7 +7,7 @@ Python files get flake8, and mypy unless they are tests. Shell scripts get shell
 included, get clang-tidy if their code changed since the base (see tools/lint), or with --all in any case. The C++
 files in the folder that --except names are left out. If build/ was compiled with clang, GCC also checks the product's
 sources that have changed since the base, because the packages are built with it. Prints one PASS or FAIL line for each
-linter.
+linter. clang-format checks the older C++ files too. No linter reads again what has passed (tools/lint_stamps.py).
 """
 
 import functools
@@ -23,6 +23,9 @@ import tempfile
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+import lint_stamps
+from lint_stamps import Linter
 
 # The files of this commit predate the checks and are exempt from them, also after a move.
 BASELINE = "efa68597a70b0d3ab9f1f667012a433ecd53e900"
@@ -66,7 +69,8 @@ def origins(commit: str) -> dict[str, str]:
     Follows moves commit by commit, so a file that was moved and later rewritten keeps its origin.
     """
     first = {path: path for path in output_of("git", "ls-tree", "-r", "--name-only", commit).splitlines()}
-    changes = ("--name-status", "--find-renames", "--diff-filter=AR")
+    moves = ("--name-status", "--find-renames", "-l0")  # by default, git gives up on a large difference
+    changes = (*moves, "--diff-filter=AR")
     history = output_of("git", "log", "--reverse", "--topo-order", "--format=", *changes, f"{commit}..HEAD")
     known = dict(first)
     for line in filter(None, (history + output_of("git", "diff", *changes, "HEAD")).splitlines()):
@@ -76,7 +80,7 @@ def origins(commit: str) -> dict[str, str]:
         else:
             known[paths[1]] = known[paths[0]]
     # The log does not show moves that were made in a merge commit.
-    for line in output_of("git", "diff", "--name-status", "--find-renames", "--diff-filter=R", commit).splitlines():
+    for line in output_of("git", "diff", *moves, "--diff-filter=R", commit).splitlines():
         _, old, new = line.split("\t")
         known.setdefault(new, old)
     return known
@@ -109,10 +113,24 @@ def report(what: str, has_passed: bool) -> bool:
     return has_passed
 
 
-def lint(command: list[str], files: list[str]) -> bool:
-    if not files:
-        return True
-    return report(f"{command[0]} on {len(files)} new files", subprocess.run([*command, *files]).returncode == 0)
+def check_format_and_scripts(files: list[str], new: set[str]) -> list[bool]:
+    def named(*endings: str) -> list[str]:
+        return [path for path in files if path.endswith(endings)]
+
+    all_python = [path for path in files if is_script(path, ".py", "python3")]
+    python = [path for path in all_python if path in new]
+    typed = [path for path in python if not path.startswith("tests/")]
+    shell = [path for path in files if path in new and is_script(path, ".sh", "(ba)?sh")]
+    clang_format = Linter(["clang-format-19", "--dry-run", "--Werror"], named("clang-format", ".clang-format-ignore"))
+    flake8 = Linter(["flake8", "--config=.flake8"], [".flake8"])
+    mypy = Linter(["mypy", "--strict", "--cache-dir=/dev/null"], ["mypy.ini", *all_python])
+    shellcheck = Linter(["shellcheck"], named("shellcheckrc"))
+    return [
+        report("format (tools/lint --fix repairs it)", clang_format.check_each(named(".cc", ".h"))),
+        report(f"flake8 on {len(python)} new files", flake8.check_each(python)),
+        report(f"mypy on {len(typed)} new files", mypy.check_together(typed)),
+        report(f"shellcheck on {len(shell)} new files", shellcheck.check_together(shell)),
+    ]
 
 
 def code_digest(path: str) -> bytes:
@@ -127,9 +145,10 @@ class ClangTidy:
         self.flags = flags
         # New files include older headers, whose findings do not count.
         self.header_filter = r"^(\./)?(" + "|".join(map(re.escape, new_files)) + ")$"
-        self.settings = " ".join([*self.command, *flags, Path(".clang-tidy").read_text()]).encode()
+        version = lint_stamps.version_of(command[0])
+        self.settings = " ".join([version, *self.command, *flags, Path(".clang-tidy").read_text()]).encode()
         self.code_digest = functools.cache(code_digest)
-        self.stamps = Path(output_of("ccache", "--get-config", "cache_dir").strip()) / "ashlar-lint"
+        self.stamps = lint_stamps.directory()
 
     def stamp_for(self, path: str) -> Path:
         """Returns the file that records a pass on this code, including our headers that it uses."""
@@ -181,6 +200,16 @@ class ClangTidy:
         return report(f"clang-tidy on {len(files)} new files", all(outcomes))
 
 
+def parses_with_gcc(command: list[str]) -> bool:
+    """Runs GCC in build/, unless the command has passed with the same sources and headers."""
+    rule = subprocess.run([*command, "-M"], cwd="build", stdout=subprocess.PIPE, text=True)
+    if rule.returncode != 0:
+        return False
+    inputs = [os.path.join("build", word) for word in shlex.split(rule.stdout.replace("\\\n", " "))[1:]]
+    gcc = Linter(command, [])
+    return gcc.run([], [gcc.stamp_for(inputs)], "build")
+
+
 def check_with_gcc(base: str) -> bool:
     """Parses the changed sources with GCC and the flags of their units. A header stands for the source of its name."""
     listed = Path("build/compile_commands.json")
@@ -193,14 +222,14 @@ def check_with_gcc(base: str) -> bool:
             continue
         unit = Path("build", entry["file"])
         names = re.findall(r"#include\s*<(.+)>", unit.read_text()) if "-unity" in unit.name else [str(unit)]
-        sources = [os.path.abspath(name) for name in names if os.path.relpath(name) in changed]
+        sources = [os.path.relpath(name, "build") for name in names if os.path.relpath(name) in changed]
         flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std=")) and "__cpp_" not in word]
         if sources:
             commands.append(["g++", *flags, *GCC_WARNINGS, "-fsyntax-only", "-xc++", "-c", os.devnull,
                              *(word for source in sources for word in ("-include", source))])
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        statuses = list(pool.map(lambda command: subprocess.run(command, cwd="build").returncode, commands))
-    return not commands or report(f"GCC on {len(commands)} changed units", not any(statuses))
+        outcomes = list(pool.map(parses_with_gcc, commands))
+    return not commands or report(f"GCC on {len(commands)} changed units", all(outcomes))
 
 
 def main() -> int:
@@ -220,12 +249,9 @@ def main() -> int:
     listed = output_of("git", "ls-files", "--cached", "--others", "--exclude-standard").splitlines()
     old = origins(BASELINE)
     new = sorted(path for path in listed if path not in old and os.path.isfile(path))
-    python = [path for path in new if is_script(path, ".py", "python3")]
     cpp = [path for path in new if path.endswith((".cc", ".h")) and not path.startswith(left_out)]
     outcomes = [
-        lint(["flake8"], python),
-        lint(["mypy", "--strict", "--cache-dir=/dev/null"], [path for path in python if not path.startswith("tests/")]),
-        lint(["shellcheck"], [path for path in new if is_script(path, ".sh", "(ba)?sh")]),
+        *check_format_and_scripts(sorted(filter(os.path.isfile, listed)), set(new)),
         ClangTidy(command, flags, cpp).check(cpp if wants_all else changed_code(base, cpp)),
         check_with_gcc(base),
     ]
