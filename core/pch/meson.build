@@ -1,5 +1,4 @@
-# The headers that nearly all sources include are read in precompiled form, from the build directory. The build for
-# fuzzing does without it.
+# The headers that nearly all sources include are read in precompiled form, from the build directory.
 pch_args = []
 pch_files = []
 if cpp.get_id() == 'gcc' or is_development

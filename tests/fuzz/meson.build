@@ -1,5 +1,4 @@
-# libFuzzer targets, one for each decoder: meson setup -Dfuzz=true with CXX=clang++-19;
-# tests/fuzz/run does it.
+# libFuzzer targets, one for each decoder. tests/fuzz/run builds them in the directory of tools/build --sanitize.
 fuzz_targets = {
   'class_policy_fuzz': [class_protocol_dep],
   'cli_fuzz': [cli_dep],
@@ -23,10 +22,13 @@ fuzz_targets = {
   'volfile_id_fuzz': [volfiles_dep],
   'write_ranges_fuzz': [core_dep],
 }
+# clang would put libstdc++ ahead of AddressSanitizer's shared runtime, which must be the first library.
+fuzzer_args = ['-fsanitize=fuzzer', '-nostdlib++', '-l:libstdc++.so.6']
 fuzz_objects = []
 foreach name, deps : fuzz_targets
   if get_option('fuzz')
-    executable(name, name + '.cc', dependencies: deps, link_args: '-fsanitize=fuzzer')
+    executable(name, name + '.cc', dependencies: deps, cpp_args: pic_args, link_args: fuzzer_args,
+      build_by_default: false)
   else
     fuzz_objects += static_library(name, name + '.cc', build_by_default: false,
       dependencies: [deps, declare_dependency(compile_args: test_args)])
