@@ -75,7 +75,7 @@ def umount_waits_for_the_changes_under_write_delegations(box, kind):
     volume = Volume.create(box.node(), options=[("performance.delegations", "write"), *delays])
     node = volume.node
     mount = node.mount(node, volume.name)
-    if kind == "as-systemd":
+    if kind == "as-systemd" and not node.product.is_packaged:
         helpers = box.local("helpers")
         (helpers / "umount.fuse.glusterfs").symlink_to(node.product.prefix / "sbin/umount.fuse.glusterfs")
         node.run(["mount", "--bind", helpers, os.path.realpath("/sbin")])

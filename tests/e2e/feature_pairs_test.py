@@ -13,6 +13,7 @@ import os
 from lib.case import quick, timeout
 from lib.pairs.run import run_row
 from lib.pairs.table import QUICK_ROW, Row, table
+from lib.sizes import sample
 
 
 def _add_test(row):
@@ -25,5 +26,5 @@ def _add_test(row):
 
 
 _chosen = [Row.parse(os.environ["ASHLAR_ROW"])] if "ASHLAR_ROW" in os.environ else []
-for _row in (*table(), QUICK_ROW, *_chosen):
+for _row in (*sample(list(table()), "pairs"), QUICK_ROW, *_chosen):
     _add_test(_row)

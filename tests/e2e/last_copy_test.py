@@ -72,7 +72,7 @@ def assert_explains(text, volume):
     assert "force" not in text.partition("failed")[2], text
 
 
-@for_kinds("replica2", "arbiter", "disperse")
+@for_kinds("replica2", "arbiter", "disperse", is_slow=True)
 def the_only_good_copy_stays_until_heal_has_ended(box, kind):
     volume = create(box, kind)
     node, first = volume.node, volume.brick_name(0)
@@ -91,7 +91,7 @@ def the_only_good_copy_stays_until_heal_has_ended(box, kind):
     assert_complete(volume)
 
 
-@for_kinds("replica2", "arbiter", "disperse")
+@for_kinds("replica2", "arbiter", "disperse", is_slow=True)
 def the_stale_brick_can_be_replaced_at_once(box, kind):
     volume = create(box, kind)
     fall_behind(volume)
@@ -123,7 +123,7 @@ def test_a_lower_replica_count_keeps_a_good_copy(box):
     assert_complete(volume)
 
 
-@for_kinds("replica3", "arbiter")
+@for_kinds("replica3", "arbiter", is_slow=True)
 def a_replacement_that_is_not_filled_does_not_vouch_for_a_stale_brick(box, kind):
     volume = create(box, kind)
     node, first = volume.node, volume.brick_name(0)
@@ -156,7 +156,7 @@ def test_a_lower_replica_count_reports_the_brick_that_it_could_not_check(box):
     assert f"could not check {first}" in warning, warning
 
 
-@for_kinds("arbiter", "disperse")
+@for_kinds("arbiter", "disperse", is_slow=True)
 def reset_brick_warns_before_the_disk_is_exchanged(box, kind):
     volume = create(box, kind)
     fall_behind(volume)
@@ -257,7 +257,7 @@ def test_bricks_on_other_nodes_are_examined(box):
     assert "Keep the old disk" in node.gluster(*words).stderr
 
 
-@for_kinds("replica2", "disperse")
+@for_kinds("replica2", "disperse", is_slow=True)
 def writes_in_progress_make_no_copy_look_stale(box, kind):
     volume = create(box, kind)
     node = volume.node
@@ -305,7 +305,7 @@ def take_early_snapshot(box, kind):
     return volume
 
 
-@for_kinds("replica2", "arbiter", "disperse")
+@for_kinds("replica2", "arbiter", "disperse", is_slow=True)
 def an_unhealed_snapshot_is_not_restored_without_its_good_copy(box, kind):
     volume = take_early_snapshot(box, kind)
     destroy(volume)
@@ -319,7 +319,7 @@ def an_unhealed_snapshot_is_not_restored_without_its_good_copy(box, kind):
     assert_complete(volume)
 
 
-@for_kinds("replica2", "arbiter", "disperse")
+@for_kinds("replica2", "arbiter", "disperse", is_slow=True)
 def an_active_snapshot_is_healed_and_then_survives_a_disk(box, kind):
     volume = take_early_snapshot(box, kind)
     node = volume.node
@@ -372,12 +372,12 @@ def test_a_write_during_the_removal_of_a_replica_is_kept(box):
     write_during_the_removal_of_replicas(box, "replica2", keeps_running=False)
 
 
-@for_kinds("replica2", "replica3")
+@for_kinds("replica2", "replica3", is_slow=True)
 def a_write_that_misses_the_remaining_replica_is_kept(box, kind):
     write_during_the_removal_of_replicas(box, kind, keeps_running=True)
 
 
-@for_kinds("replica2", "replica3", "arbiter")
+@for_kinds("replica2", "replica3", "arbiter", is_slow=True)
 def a_locked_file_stays_writable_while_replicas_are_removed(box, kind):
     volume = create(box, kind)
     mount = volume.node.mount(volume.node, "vol")

@@ -29,7 +29,8 @@ class Fstab:
         helpers.mkdir()
         for name in ("mount.glusterfs", "mount.fuse.glusterfs"):
             (helpers / name).symlink_to(node.product.program(name))
-        node.run(["mount", "--bind", helpers, sbin])
+        if not node.product.is_packaged:  # the packages have their helpers there
+            node.run(["mount", "--bind", helpers, sbin])
 
     def add(self, source, options):
         point = self.box.new_mount_point()

@@ -14,13 +14,14 @@ from lib.clients import Reader, Worker
 from lib.pool import PoolVolume, connected, make_pool
 from lib.rebalance import add_brick, check_bricks, data_files, report, wait_until_done
 from lib.shell import is_alive, wait_for
+from lib.sizes import size
 from lib.trees import assert_same, make_mixed_tree, make_rich_tree, make_tree, manifest
 from lib.volume import Volume
 
 FILES = int(os.environ.get("ASHLAR_MOVED_FILES", "1500"))
 LIMIT = timeout(400 + FILES // 25)
-MANY_FILES = int(os.environ.get("ASHLAR_MOVED_FILES", "50000"))
-KILLS = int(os.environ.get("ASHLAR_KILLED_MOVERS", "50"))
+MANY_FILES = int(os.environ.get("ASHLAR_MOVED_FILES", size(50000, release=5000)))
+KILLS = int(os.environ.get("ASHLAR_KILLED_MOVERS", size(50, release=12)))
 
 
 def rebalance_pid(volume):

@@ -16,12 +16,13 @@ from lib.quota import MIB, fill, quota, wait_until_counted
 from lib.rebalance import add_brick, wait_until_done
 from lib.recycle import BIN, ON, command, listed, recycle
 from lib.shell import is_alive, run, wait_for
+from lib.sizes import sample, size
 from lib.users import ACL_ACCESS, ACL_DEFAULT, User, acl
 
 ENTRIES = int(os.environ.get("ASHLAR_RECYCLE_ENTRIES", "2000"))
 BIG_MIB = int(os.environ.get("ASHLAR_RECYCLE_BIG_MIB", "100"))
-TYPES = os.environ.get("ASHLAR_RECYCLE_TYPES", ",".join(FORMS)).split(",")
-KILLS = int(os.environ.get("ASHLAR_RECYCLE_KILLS", "20"))
+TYPES = os.environ.get("ASHLAR_RECYCLE_TYPES", ",".join(sample(list(FORMS), "recycle"))).split(",")
+KILLS = int(os.environ.get("ASHLAR_RECYCLE_KILLS", size(20, release=5)))
 CHURN_MIB_PER_S = int(os.environ.get("ASHLAR_RECYCLE_CHURN_MIB_PER_S", "5"))
 ALICE, BOB = User(1000), User(1001)
 

@@ -40,7 +40,7 @@ def check_rules(client, directory, name):
     (directory / f"{name}-target").unlink()
 
 
-@for_kinds("single", "2xdisperse", "sharded-2x3", "striped-replica")
+@for_kinds("single", "2xdisperse", "sharded-2x3", "striped-replica", is_slow=True)
 def the_rules_hold_for_a_user(box, kind):
     volume = kinds.create(box.node(), kind)
     directory = volume.node.mount(volume.node, volume.name, UNCACHED) / "dir"
@@ -98,7 +98,7 @@ def total(path):
     return sum(map(int, data.split()))
 
 
-@for_kinds(*SUBVOLUMES, "sharded-replica3")
+@for_kinds(*SUBVOLUMES, "sharded-replica3", is_slow=True)
 def no_increment_is_lost(box, kind):
     width, is_redundant = SUBVOLUMES[kind.removeprefix("sharded-")]
     volume = kinds.create(box.node(), kind)

@@ -107,7 +107,7 @@ def test_a_volume_is_shared_through_samba_on_request(box):
 
 def run_hook(node, name, step, volume, *words):
     """Runs the script directly, so that the test knows when it has ended."""
-    script = node.run(["find", node.product.prefix, "-path", f"*/hooks/{name}"]).stdout.strip()
+    script = node.run(["find", node.product.prefix / "libexec/ashlar", "-path", f"*/hooks/{name}"]).stdout.strip()
     return node.run([script, *step.split("/"), f"--volname={volume}", *words], check=False)
 
 

@@ -26,10 +26,11 @@ from lib.quota import quota, used
 from lib.request_counts import counter
 from lib.s3 import Gateway
 from lib.shell import wait_for
+from lib.sizes import size
 from lib.snapshots import snapshot, take
 from lib.volume import Volume
 
-SECONDS = int(os.environ.get("ASHLAR_SOAK_SECONDS", "1800"))
+SECONDS = int(os.environ.get("ASHLAR_SOAK_SECONDS", size(1800, release=300)))
 SEED = int(os.environ.get("ASHLAR_SEED", "1"))
 FRESH = "entry-timeout=0,attribute-timeout=0"
 OPTIONS = (("changelog.changelog", "on"), ("features.uss", "on"), ("cluster.relay-writes", "always"),

@@ -16,7 +16,7 @@ def sizes_in_trash(brick):
     return {path.name: path.stat().st_size for path in brick.glob(".trashcan/*/*")}
 
 
-@for_kinds("replica3", "arbiter", "disperse")
+@for_kinds("replica3", "arbiter", "disperse", is_slow=True)
 def the_trash_is_healed_without_a_lookup(box, kind):
     node = box.node()
     volume = create(node, kind, [("features.trash", "on")])
@@ -44,7 +44,7 @@ def the_trash_is_healed_without_a_lookup(box, kind):
     assert {path.name: path.read_bytes() == DATA for path in trash.glob("*/*")} == dict.fromkeys(kept, True)
 
 
-@for_kinds("replica3", "disperse", "disperse6")
+@for_kinds("replica3", "disperse", "disperse6", is_slow=True)
 def heal_keeps_a_deletion_that_only_some_bricks_have_made(box, kind):
     node = box.node()
     delays = [("debug.delay-gen", "locks"), ("delay-gen.enable", "unlink"), ("delay-gen.delay-percentage", "70"),
@@ -69,7 +69,7 @@ def heal_keeps_a_deletion_that_only_some_bricks_have_made(box, kind):
     assert [path.read_bytes() == DATA for path in trash.glob("*/*")] == [True] * len(files)
 
 
-@for_kinds("single", "distribute", "2x3", "disperse")
+@for_kinds("single", "distribute", "2x3", "disperse", is_slow=True)
 def a_directory_that_left_the_trash_is_not_affected_by_later_deletions(box, kind):
     node = box.node()
     volume = create(node, kind, [("features.trash", "on")])
@@ -100,7 +100,7 @@ def names_below(directory):
     return sorted(str(path.relative_to(directory)).partition("_")[0] for path in directory.rglob("*") if path.is_file())
 
 
-@for_kinds("distribute", "2x3", "2xdisperse")
+@for_kinds("distribute", "2x3", "2xdisperse", is_slow=True)
 def a_lookup_merges_the_directories_that_subvolumes_have_created_with_different_gfids(box, kind):
     node = box.node()
     # A client that prefetches the trash would complete the first directory before the second is created.
@@ -132,7 +132,7 @@ def a_lookup_merges_the_directories_that_subvolumes_have_created_with_different_
     assert {path.name for brick in volume.bricks for path in brick.glob(".trashcan/*")} == {"restored"}
 
 
-@for_kinds("distribute", "2x3", "2xdisperse", "stripe")
+@for_kinds("distribute", "2x3", "2xdisperse", "stripe", is_slow=True)
 def all_subdirectories_of_the_trash_can_be_listed_restored_and_removed(box, kind):
     node = box.node()
     volume = create(node, kind, [("features.trash", "on")])
@@ -161,7 +161,7 @@ def all_subdirectories_of_the_trash_can_be_listed_restored_and_removed(box, kind
     assert [path for brick in volume.bricks for path in brick.glob(".trashcan/removed")] == []
 
 
-@for_kinds("replica3", "disperse", "disperse6", "2x3")
+@for_kinds("replica3", "disperse", "disperse6", "2x3", is_slow=True)
 def the_trash_is_emptied_filled_and_restored_during_an_outage(box, kind):
     node = box.node()
     created = create(node, kind, [("features.trash", "on")])
@@ -247,7 +247,7 @@ def test_an_arbiter_keeps_the_names_of_the_trash_while_a_data_brick_is_down(box)
     assert {name: (fresh / name / "restored").read_bytes() == DATA for name in kept} == dict.fromkeys(kept, True)
 
 
-@for_kinds("single", "arbiter")
+@for_kinds("single", "arbiter", is_slow=True)
 def shards_and_removal_markers_do_not_go_to_the_trash(box, kind):
     node = box.node()
     volume = create(node, kind, [("features.trash", "on"), *SHARDS])

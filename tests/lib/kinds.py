@@ -4,6 +4,7 @@ import functools
 
 from lib.case import timeout
 from lib.disks import FORMS, SHARDS
+from lib.sizes import sample
 from lib.volume import Volume
 
 
@@ -14,11 +15,14 @@ def create(node, kind, options=()):
     return Volume.create(node, form=form, bricks=bricks, options=options)
 
 
-def for_kinds(*kinds):
-    """Decorator: makes a test `test_NAME_KIND` of the function `NAME(box, kind)` for each kind."""
+def for_kinds(*kinds, is_slow=False):
+    """Decorator: makes a test `test_NAME_KIND` of the function `NAME(box, kind)` for each kind.
+
+    A release check runs a slow test on only a sample of its kinds.
+    """
 
     def define(check):
-        for kind in kinds:
+        for kind in sample(kinds, check.__name__) if is_slow else kinds:
             def test(box, check=functools.partial(check, kind=kind)):
                 check(box)
 

@@ -92,7 +92,7 @@ class Site:
         assert _HOSTS[len(self.nodes)] == name
         node = self.nodes[name] = self.box.node(product, glusterd=False)
         node.run(["hostname", name])
-        for folder in ("/etc", "/usr/sbin"):
+        for folder in ("/etc",) if node.private_usr else ("/etc", "/usr/sbin"):
             upper, work = (self.box.local(f"{name}{folder}.{part}") for part in ("upper", "work"))
             layers = f"lowerdir={folder},upperdir={upper},workdir={work}"
             node.run(["mount", "-t", "overlay", "-o", layers, "overlay", folder])
@@ -101,7 +101,7 @@ class Site:
         lines = [f"10.98.0.{index} {host}\n" for index, host in enumerate(_HOSTS, 1)]
         node.file("/etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(lines))
         node.file("/etc/fstab").write_text("")
-        if node.product.image:
+        if node.product.image and not node.product.is_packaged:
             node.run(["ln", "-sf", node.product.program("mount.glusterfs"), "/usr/sbin/"])
         if name.startswith("server"):
             self.insert_disk(name)

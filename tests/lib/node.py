@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 from lib.mount import Mount
+from lib.private_usr import PrivateUsr
 from lib.shell import CommandFailed, is_alive, run, wait_for_daemon
 
 
@@ -36,6 +37,8 @@ class Node:
         )
         wait_for_daemon("a node's namespaces", self._has_own_namespaces)
         self._connect()
+        has_packages = product.is_packaged or sandbox.ours.is_packaged
+        self.private_usr = PrivateUsr(self, base / "usr") if has_packages else None
         self._mount_state()
 
     def _has_own_namespaces(self):
@@ -60,7 +63,7 @@ class Node:
             # /var/lib and /var/log may lack the folder where GlusterFS was never installed.
             os.makedirs(target, exist_ok=True)
             self.run(["mount", "--bind", source, target])
-        if self.product.image:
+        if self.product.image and not self.product.is_packaged:
             self.run(["mount", "--bind", self.product.installed(), self.product.prefix])
 
     def products(self):
@@ -71,10 +74,16 @@ class Node:
         for program in ("glusterd", "glusterfsd", "glusterfs"):
             # A process of that name can briefly outlive a killed glusterd.
             wait_for_daemon(f"the end of {program}", lambda program=program: not self.pids(program))
-        if self.product.image:
+        if self.product.image and not self.product.is_packaged:
             self.run(["umount", self.product.prefix])
+        self.install(product)
+
+    def install(self, product):
+        """Replaces the product's files. Running processes keep their programs, as they do when packages are upgraded."""
+        if self.product.is_packaged or product.is_packaged:
+            self.private_usr.replace(self.product, product)
         self.product = product
-        if product.image:
+        if product.image and not product.is_packaged:
             self.run(["mount", "--bind", product.installed(), product.prefix])
 
     def enter(self, argv):

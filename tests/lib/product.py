@@ -14,6 +14,7 @@ class Product:
     prefix  where the programs believe they are installed
     image   directory that holds the installed `prefix` (DESTDIR); None when `prefix` itself does.
             Nodes bind `image/prefix` over `prefix` in their own mount namespace.
+            For unpacked packages, whose prefix is /usr, they use an overlay instead.
     """
 
     def __init__(self, name, prefix, image=None):
@@ -27,6 +28,10 @@ class Product:
     @property
     def is_ashlar(self):
         return self.name == "ashlar"
+
+    @property
+    def is_packaged(self):
+        return bool(self.image) and self.prefix == Path("/usr")
 
     def installed(self):
         """The directory that holds the files of `prefix`, seen from outside of any node."""
@@ -59,5 +64,6 @@ def make(name, image=None, prefix="/usr/local"):
     if name == "gluster10":
         return Product("gluster10", "/usr")
     if name == "ashlar":
-        return Product("ashlar", prefix, image)
+        is_packaged = image and Path(image, "usr/sbin/glusterd").exists()
+        return Product("ashlar", "/usr" if is_packaged else prefix, image)
     raise ValueError(f"unknown product {name}; use gluster10 or ashlar")

@@ -50,8 +50,7 @@ class RollingUpgrade(Event):
 
     def _install(self, node):
         """Running processes keep their programs, as they do when packages are upgraded."""
-        node.run(["mount", "--bind", self.release.installed(), self.release.prefix])
-        node.product = self.release
+        node.install(self.release)
 
     def _upgrade(self, site, node):
         self._install(node)

@@ -14,9 +14,7 @@ from upgrade.previous import previous_release
 def upgrade_glusterd(node, release):
     """Does what the packages do: only glusterd is restarted."""
     node.kill_glusterd()
-    node.run(["umount", "--lazy", node.product.prefix])
-    node.product = release
-    node.run(["mount", "--bind", release.installed(), release.prefix])
+    node.install(release)
     node.start_glusterd()
 
 

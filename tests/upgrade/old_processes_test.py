@@ -19,7 +19,7 @@ def test_old_bricks_get_no_request_that_they_mistake_for_a_statedump(box):
     volume = Volume.create(node, form=("replica", "3"), bricks=3)
     pids = [volume.brick_pid(index) for index in range(3)]
     node.kill_glusterd()
-    node.run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
+    node.install(box.ours)
     node.start_glusterd()
     wait_for("the old bricks", lambda: all(volume.is_brick_up(index) for index in range(3)))
 

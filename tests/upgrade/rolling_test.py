@@ -117,7 +117,7 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
     volume = PoolVolume.across(nodes, "replica", "3")
     # The brick of this node keeps running the previous release.
     nodes[0].kill_glusterd()
-    nodes[0].run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
+    nodes[0].install(box.ours)
     nodes[0].start_glusterd()
 
     def states():

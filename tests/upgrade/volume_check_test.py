@@ -71,7 +71,7 @@ def test_bricks_of_the_previous_release_are_named_and_nothing_is_repaired(box):
     volume = kinds.create(node, "sharded-distribute")
     fill(volume)
     node.kill_glusterd()
-    node.run(["mount", "--bind", box.ours.installed(), box.ours.prefix])
+    node.install(box.ours)
     node.start_glusterd()
     wait_for("the old bricks", lambda: all(volume.is_brick_up(index) for index in range(2)))
     # A restarted glusterd learns the ports of running bricks a moment later.
