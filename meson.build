@@ -44,8 +44,9 @@ if get_option('b_sanitize') == 'none'
   # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
   add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
 endif
-# A release is hardened. A build with tests keeps the flags that its compiler cache knows.
-if get_option('optimization') in ['2', '3'] and not get_option('tests')
+# A release is hardened. A build with tests keeps the flags that its compiler cache knows, unless it is that of the
+# packages, whose objects the release check links into the simulators.
+if get_option('optimization') in ['2', '3'] and (not get_option('tests') or get_option('prefix') == '/usr')
   hardening = ['-fstack-protector-strong', '-fstack-clash-protection']
   # A distribution's flags or its compiler may have chosen a level.
   if not ' '.join(get_option('cpp_args')).contains('_FORTIFY_SOURCE') and cpp.get_define('_FORTIFY_SOURCE', args: '-O2') == ''

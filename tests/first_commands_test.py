@@ -90,7 +90,7 @@ class Scripts(unittest.TestCase):
             self.assertIn(f"5 passed, {failed} failed", self.call(failed, "tools/test", "lint", "unit")[0])
 
     def test_the_deep_suite_gets_its_arguments(self):
-        for words in ("e2e --deep -k lock", "--oldest 5"):
+        for words in ("e2e --deep -k lock", "--oldest 5", "--release --minutes 5"):
             self.assertEqual(self.call(0, "tools/test", *words.split())[1], f"rotation.py {words}\n")
 
     def test_a_package_that_apt_lacks_is_named_without_a_second_attempt(self):

@@ -16,3 +16,4 @@ test('first-commands', find_program('python3'), args: files('first_commands_test
 test('gates', find_program('python3'), args: files('gates_test.py'))
 test('rotation', find_program('python3'), args: files('deep/rotation_test.py'))
 test('mutant-attempts', find_program('python3'), args: files('sim/mutants_test.py'))
+test('release-check', find_program('python3'), args: files('deep/release_test.py'))

@@ -20,6 +20,7 @@ failure is final, because it may be wrong data that a second run would not show.
 """
 
 import argparse
+import atexit
 import functools
 import importlib.util
 import json
@@ -155,9 +156,15 @@ def _keep_logs(options, scratch, label):
     print(f"     logs are in {target}")
 
 
+def _end_sandbox(child):
+    child.kill()
+    child.wait()
+
+
 def run_isolated(options, path, names):
     """Runs tests of one module in one sandbox; returns their records."""
     scratch = tempfile.mkdtemp(prefix="ashlar-test-", dir=os.environ.get("TMPDIR"))
+    atexit.register(shutil.rmtree, scratch, ignore_errors=True)  # in case of a skip or an interruption
     os.chmod(scratch, 0o755)  # ordinary users must get through to the mounts
     cache = ["-X", f"pycache_prefix={sys.pycache_prefix}"] if sys.pycache_prefix else []
     argv = [sys.executable, *cache, __file__, "--product", options.product, "--bricks", options.bricks]
@@ -176,13 +183,13 @@ def run_isolated(options, path, names):
             ["setpriv", "--pdeathsig", "KILL", *isolate.command(argv, own_network=not needs_rdma)],
             stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
         )  # fmt: skip
+        atexit.register(_end_sandbox, child)
         try:
             child.wait(limit_s)
         except subprocess.TimeoutExpired:
             output.write(f"\nkilled: still there after {limit_s} s\n")
         finally:
-            child.kill()
-            child.wait()
+            _end_sandbox(child)
         output.seek(0)
         text = output.read()
     try:

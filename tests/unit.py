@@ -186,6 +186,9 @@ def main():
     counts = [count(record, options.without) for record in records]
     for record, one in zip(records, counts):
         left_out += [(need, short_name(record["name"])) for need in one.left_out]
+        if one.skipped:
+            reasons = {reason for name, reason in _skips(record.get("stdout", "")) if skips.is_expected(name, reason)}
+            print(f"SKIP {one.skipped} tests of {record['name']}: {'; '.join(sorted(reasons))}")
         if unexpected := one.unexpected_skips:
             more = f" (and {len(unexpected) - 1} more)" if len(unexpected) > 1 else ""
             print(f"FAIL {record['name']} skipped {unexpected[0]}{more}")

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from deep.record import FAILED
 from deep.runner import ROOT, Counts, Runner, summarized, tallied
+from lib.sizes import size
 
 TESTS = ROOT / "tests"
 
@@ -57,7 +58,8 @@ def run_model(model: Path, runner: Runner) -> Counts:
 
 
 def run_file(file: str, runner: Runner) -> Counts:
-    return runner.python_tests(runner.build(), file, ASHLAR_SEEDS=os.environ.get("ASHLAR_SEEDS", "1-8"))
+    seeds = os.environ.get("ASHLAR_SEEDS", f"1-{size(8, release=1)}")
+    return runner.python_tests(runner.build(), file, ASHLAR_SEEDS=seeds)
 
 
 def run_upgrade(release: str, runner: Runner) -> Counts:
@@ -84,14 +86,19 @@ def run_platform(name: str, runner: Runner) -> Counts:
     return tallied(TESTS / "platforms" / name, *([runner.build()] if name == "rpm" else []))
 
 
-def run_sanitized(runner: Runner) -> Counts:
+def sanitizer_build(runner: Runner) -> Path:
     build = runner.beside("sanitize")
     runner.build_once("build", "--tests", "--no-install", "--sanitize", "--build", build)
+    return build
+
+
+def run_sanitized(runner: Runner, is_quick: bool = False) -> Counts:
+    build = sanitizer_build(runner)
     defaults = {"ASAN_OPTIONS": "abort_on_error=1:detect_stack_use_after_return=0:verify_asan_link_order=0",
                 "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
                 "LSAN_OPTIONS": f"suppressions={TESTS}/lib/leaks.supp:print_suppressions=0"}
     options = {name: os.environ.get(name, value) for name, value in defaults.items()}
-    counts = summarized(TESTS / "unit.py", build, **options)
+    counts = summarized(TESTS / "unit.py", build, *(["--quick"] if is_quick else []), **options)
     # A daemon has no terminal, so each process writes its report to a file.
     with tempfile.TemporaryDirectory() as reports:
         os.chmod(reports, 0o1777)
@@ -105,12 +112,13 @@ def run_sanitized(runner: Runner) -> Counts:
 
 
 def run_fuzz_target(target: str, runner: Runner) -> Counts:
-    return tallied(TESTS / "fuzz/run", runner.beside("fuzz"), os.environ.get("FUZZ_SECONDS", "10"), target)
+    return tallied(TESTS / "fuzz/run", sanitizer_build(runner), os.environ.get("FUZZ_SECONDS", "10"), target)
 
 
-def run_bench_smoke(runner: Runner) -> Counts:
+def run_bench_smoke(runner: Runner, programs: Path | None = None) -> Counts:
+    """`programs` is the build that has the load generators, if that is not the build under test."""
     build = runner.build()
-    smoke = (ROOT / "tools/bench", "--smoke", "--build", build, "--image", build / "stage",
+    smoke = (ROOT / "tools/bench", "--smoke", "--build", programs or build, "--image", build / "stage",
              "--json", build / "bench-smoke.json")
     return tallied(*smoke, "--disks", "ssd", "--volume", "replica-3") + tallied(*smoke)
 
@@ -150,7 +158,7 @@ def all_checks() -> Iterator[Check]:
     yield Check("sanitize", run_sanitized, has_own_build=True)
     yield Check("threads", lambda runner: tallied(TESTS / "threads", runner.beside("threads")), has_own_build=True)
     for source in sorted((TESTS / "fuzz").glob("*_fuzz.cc")):
-        yield Check(f"fuzz/{source.stem}", partial(run_fuzz_target, source.stem), has_own_build=True)
+        yield Check(f"fuzz/{source.stem}", partial(run_fuzz_target, source.stem), is_parallel=True, has_own_build=True)
     yield Check("bench-smoke", run_bench_smoke)
 
 

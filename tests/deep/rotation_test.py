@@ -16,7 +16,7 @@ sys.dont_write_bytecode = True
 
 import rotation  # noqa: E402
 from deep.checks import Check, all_checks  # noqa: E402
-from deep.record import PATH, Record  # noqa: E402
+from deep.record import RESULTS_PAGE, Record, clean_commit  # noqa: E402
 from deep.runner import ROOT, BuildFailed, Runner, summarized, tallied  # noqa: E402
 
 NAMES = ("a", "b", "c", "d")
@@ -40,14 +40,14 @@ class Rotation(unittest.TestCase):
         self.first = self.commit("product.cc")
 
     def record(self):
-        return Record(self.root, NAMES)
+        return Record(self.root, NAMES, self.root / ".git/record.tsv")
 
     def commit(self, path):
         (self.root / path).write_bytes(os.urandom(8))
         self.record().git("add", path)
         author = ("-c", "user.name=test", "-c", "user.email=test@example.org")
         self.record().git(*author, "commit", "-m", path).check_returncode()
-        return self.record().clean_commit()
+        return clean_commit(self.root)
 
     def run_checks(self, *checks, minutes=math.inf):
         return rotation.run_checks(list(checks), Runner(self.root), self.record(), minutes)
@@ -92,25 +92,29 @@ class Rotation(unittest.TestCase):
         self.assertEqual(len(self.record().without_current_pass()), len(NAMES))
 
     def test_partial_runs_and_uncommitted_code_are_not_recorded(self):
-        self.assertEqual(rotation.obstacle_to_recording(self.record(), ""), "")
-        self.assertIn("-k", rotation.obstacle_to_recording(self.record(), "lock"))
+        self.assertEqual(rotation.obstacle_to_recording(self.root, ""), "")
+        self.assertIn("-k", rotation.obstacle_to_recording(self.root, "lock"))
         with mock.patch.dict(os.environ, ASHLAR_SOAK_SECONDS="1"):
-            self.assertIn("ASHLAR_SOAK_SECONDS", rotation.obstacle_to_recording(self.record(), ""))
+            self.assertIn("ASHLAR_SOAK_SECONDS", rotation.obstacle_to_recording(self.root, ""))
         self.run_checks(Check("a", lambda _: Counter(passed=(self.root / "new.cc").write_text("x")),
                               has_own_build=True))
         self.assertEqual(self.outcomes()[0], "not run")
-        self.assertIn("commit your changes", rotation.obstacle_to_recording(self.record(), ""))
+        self.assertIn("commit your changes", rotation.obstacle_to_recording(self.root, ""))
 
     def test_a_report_does_not_prevent_the_next_run(self):
-        page = self.root / rotation.RESULTS_PAGE
+        page = self.root / RESULTS_PAGE
         page.parent.mkdir(parents=True)
-        self.commit(rotation.RESULTS_PAGE)
-        page.write_text(self.record().table())
-        rotation.report(self.record())
-        self.assertEqual(rotation.obstacle_to_recording(self.record(), ""), "")
+        self.commit(RESULTS_PAGE)
+        page.write_text("results")
+        self.assertEqual(rotation.obstacle_to_recording(self.root, ""), "")
+
+    def test_two_clones_keep_each_others_rows(self):
+        for name, record in (("a", self.record()), ("b", self.record())):
+            record.update(name, "passed", 1, self.first, "own")
+        self.assertEqual(self.outcomes()[:2], ["passed", "passed"])
 
     def test_a_damaged_row_is_named(self):
-        (self.root / PATH).write_text("check\n<<<<<<< HEAD\n")
+        self.record().path.write_text("check\n<<<<<<< HEAD\n")
         self.assertRaisesRegex(ValueError, "line 2 ", self.record)
 
     def test_the_exit_status_of_a_command_counts(self):

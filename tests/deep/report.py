@@ -1,0 +1,101 @@
+"""The report of a release check: one JSON file with every run of every check and build of one commit."""
+
+import json
+import os
+import re
+from collections import Counter
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+from deep.record import FAILED, NOT_RUN, OUTCOMES, PASSED
+
+BUILD = "build/"  # begins the name of a run that builds something
+GENERATED = re.compile(r"(<!-- begin of the results.*?-->\n).*?(<!-- end of the results -->)", re.S)
+
+
+@dataclass
+class Run:
+    name: str
+    outcome: str  # "not run" if it was interrupted
+    cpu_s: float
+    elapsed_s: float
+    machine: str
+    problems: list[str]  # the first lines of its log that report a failure or a skip
+
+
+@dataclass
+class Report:
+    commit: str
+    checks: dict[str, str]  # each check, with the build whose programs it tests
+    runs: list[Run] = field(default_factory=list)
+
+    @staticmethod
+    def load(path: Path) -> "Report":
+        try:
+            saved = json.loads(path.read_text())
+            return Report(saved["commit"], saved["checks"], [Run(**run) for run in saved["runs"]])
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            raise ValueError(f"cannot read the report {path} ({error}); name another one with --file") from error
+
+    def save(self, path: Path) -> None:
+        parts = {part: self.cpu_s(names) for part, names in self.parts().items()}
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with open(f"{path}.new", "w") as draft:
+            json.dump(asdict(self) | {"cpu_s_of_parts": parts}, draft, indent=1)
+            draft.flush()
+            os.fsync(draft.fileno())
+        os.replace(draft.name, path)
+
+    def outcome(self, name: str) -> str:
+        """Returns the outcome of the latest complete run. Only a pass supersedes a failure."""
+        outcome = NOT_RUN
+        for run in self.runs:
+            if run.name == name and run.outcome != NOT_RUN and (outcome != FAILED or run.outcome == PASSED):
+                outcome = run.outcome
+        return outcome
+
+    def counts(self, names: list[str]) -> Counter[str]:
+        return Counter(map(self.outcome, names))
+
+    def cpu_s(self, names: list[str]) -> float:
+        """Includes repeated runs, and what interrupted runs had completed."""
+        return round(sum(run.cpu_s for run in self.runs if run.name in names), 1)
+
+    def parts(self) -> dict[str, list[str]]:
+        """Each build is a part of its own."""
+        parts = {run.name: [run.name] for run in self.runs if run.name.startswith(BUILD)}
+        for name in self.checks:
+            parts.setdefault(name.partition("/")[0], []).append(name)
+        return parts
+
+    def row(self, title: str, names: list[str], has_builds: bool = True) -> str:
+        checks = [name for name in names if name in self.checks]
+        builds = ", ".join(dict.fromkeys(self.checks[name] for name in checks if has_builds))
+        counts = self.counts(checks)
+        cells = [str(counts[outcome]) if checks else "" for outcome in OUTCOMES]
+        return "| " + " | ".join([title, builds, *cells, f"{self.cpu_s(names):,.0f}"]) + " |"
+
+    def markdown(self) -> str:
+        parts = self.parts()
+        names = [name for each in parts.values() for name in each]
+        machines = "; ".join(dict.fromkeys(run.machine for run in self.runs)) or "no machine"
+        lines = [f"The release check of commit `{self.commit}` has run on {machines}.", "",
+                 "| Part | Build | Passed | Failed | Skipped | Not run | CPU seconds |",
+                 "|---|---|--:|--:|--:|--:|--:|",
+                 *(self.row(part.replace(BUILD, "Building: "), each) for part, each in parts.items()),
+                 self.row("**Total**", names, has_builds=False)]
+        have_failed = {run.name for run in self.runs if run.outcome == FAILED}
+        exceptions: dict[str, list[str]] = {}
+        for name in names:
+            if (outcome := self.outcome(name)) not in (PASSED, NOT_RUN) or name in have_failed:
+                title = "Passed only after a failure" if outcome == PASSED else outcome.capitalize()
+                exceptions.setdefault(title, []).append(name)
+        for title, each in sorted(exceptions.items()):
+            lines += ["", f"{title}: {', '.join(each)}."]
+        return "\n".join(lines) + "\n"
+
+    def write_into(self, page: Path) -> None:
+        text, found = GENERATED.subn(lambda marks: f"{marks[1]}\n{self.markdown()}\n{marks[2]}", page.read_text())
+        if not found:
+            raise ValueError(f"{page} has lost the comments around its results; restore them from git")
+        page.write_text(text)
