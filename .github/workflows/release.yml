@@ -1,19 +1,27 @@
-# Builds the packages for Debian 12 when a release is published, and attaches them to it.
+# Makes the release of a tag such as v0.5.0, with packages for Debian 12 and 13. An immutable release accepts no files
+# once it is published, so the workflow attaches them to a draft and publishes that last.
 name: release
 
 on:
-  release:
-    types: [published]
+  push:
+    tags: ['v[0-9]*']
 
 permissions:
   contents: read
 
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+
 jobs:
   build:
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [12, 13]
     runs-on: ubuntu-latest
     timeout-minutes: 120
     container:
-      image: debian:12
+      image: debian:${{ matrix.debian }}
     steps:
       - name: Install what the checkout needs
         run: |
@@ -22,16 +30,28 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Compare the tag with the version of the packages
+        run: |
+          version=$(sed -n '1s/^ashlar (\(.*\)) .*/\1/p' debian/changelog)
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "debian/changelog has the version $version; name the tag v$version" >&2
+            exit 1
+          fi
       - name: Build the packages
         run: tools/package
+      - name: Give the files of each system their own names
+        run: |
+          for file in build-package/debs/*.deb; do mv "$file" "${file%.deb}.debian$DEBIAN.deb"; done
+        env:
+          DEBIAN: ${{ matrix.debian }}
       - uses: actions/upload-artifact@v6
         with:
-          name: debs
+          name: debian-${{ matrix.debian }}
           path: build-package/debs/*.deb
           if-no-files-found: error
 
   # Only this job may write to the repository, and it runs none of the repository's code.
-  attach:
+  publish:
     needs: build
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -40,12 +60,21 @@ jobs:
     steps:
       - uses: actions/download-artifact@v6
         with:
-          name: debs
-      - name: Attach the packages and their checksums
+          merge-multiple: true
+      - name: Attach the packages and their checksums to a draft, and publish it
         run: |
           sha256sum -- *.deb >SHA256SUMS
+          # A maintainer, or an earlier attempt of this job, may have made the draft.
+          if ! is_draft=$(gh release view "$TAG" --json isDraft --jq .isDraft); then
+            gh release create "$TAG" --draft --verify-tag --title "Ashlar ${TAG#v}" \
+              --notes "Read the [release notes]($GITHUB_SERVER_URL/$GH_REPO/blob/$TAG/NEWS.md) before you upgrade."
+          elif [ "$is_draft" != true ]; then
+            echo "$TAG is already published; push the tag of a new version, and let this workflow publish it" >&2
+            exit 1
+          fi
           gh release upload --clobber "$TAG" ./*.deb SHA256SUMS
+          gh release edit "$TAG" --draft=false
         env:
           GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
-          TAG: ${{ github.event.release.tag_name }}
+          TAG: ${{ github.ref_name }}
