@@ -1,4 +1,4 @@
-"""The procedures of the README and the guide work as printed, and print what the pages show."""
+"""The procedures of the guide work as printed, and print what the pages show."""
 
 import os
 import signal
@@ -75,8 +75,16 @@ def write_thesis(site):
     do(site, "client1", f"chown -R {USER}:{USER} /mnt/data/thesis")
 
 
-def test_the_readme_example(box):
-    Site(box).follow("README.md")
+def test_the_quick_start_without_spare_disks(box):
+    site = Site(box)
+    for host in SERVERS:
+        do(site, host, "mkdir -p /srv/disk1")
+    site.follow(QUICK_START, "3. Form the pool")
+    create, start, _ = steps(QUICK_START, "4. Create and start the volume")
+    do(site, create.host, f"{create.command} force && {start.command}")
+    site.follow(QUICK_START, "5. Mount the volume")
+    assert do(site, "server3", "cat /srv/disk1/data/hello.txt") == "hello\n"
+    assert not list(site.nodes["server1"].file("/root").glob("*.pem")), "the client's key is left on the server"
 
 
 @timeout(240)

@@ -1,4 +1,4 @@
-"""GlusterFS's quick start and Ansible's modules work after the README's one preparatory step."""
+"""GlusterFS's quick start and Ansible's modules work after the manual's one preparatory step."""
 
 import json
 import re
@@ -12,9 +12,9 @@ HOSTS = ["server1", "server2", "server3"]
 
 def prepared_site(box):
     site = Site(box)
-    for step in steps("README.md"):
-        if "peer accept" in step.command:
-            do(site, step.host, step.command)
+    consent, = (step for step in steps("docs/guide/pools.md", "Adding a node") if "accept server1" in step.command)
+    for host in HOSTS[1:]:
+        do(site, host, consent.command)
     return site
 
 
