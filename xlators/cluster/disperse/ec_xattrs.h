@@ -41,6 +41,11 @@ inline constexpr std::uint64_t healing_bit = std::uint64_t{1} << 62;
 /// this copy lacks, a name or a synced state, may have been on the old disk.
 inline constexpr std::uint64_t unfilled_bit = std::uint64_t{1} << 61;
 
+/// Set in the dirty data counter of a directory that has received the version of other bricks
+/// before their names. It takes part in changes, but neither its names nor their absence count
+/// until heal has compared them.
+inline constexpr std::uint64_t outdated_bit = std::uint64_t{1} << 60;
+
 /// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have
 /// consistent fragments. See docs/internals/erasure-coding.md.
 struct EcXattrs {
@@ -53,6 +58,7 @@ struct EcXattrs {
   static void request(Dict& xdata);
   bool is_healing() const { return (version.data & healing_bit) != 0; }
   bool is_unfilled() const { return (dirty.data & unfilled_bit) != 0; }
+  bool is_outdated() const { return (dirty.data & outdated_bit) != 0; }
   bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
 };
 

@@ -28,6 +28,9 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
 
   /// A change of attributes may have reached only some of `up_to_date`.
   bool has_dirty_attributes = false;
+  ChildSet outdated;  ///< Those of `up_to_date` whose directory has `outdated_bit`.
+  /// The group's generation in which Disperse::settle_names_of() has dealt with this object.
+  std::optional<std::uint32_t> names_settled_in;
 
   bool is_contended = false;  ///< Another client has held or requested the lock.
   Nanos shares_after{0};      ///< Until then, this client is likely to change the file again.

@@ -1,5 +1,7 @@
 // Recovers objects whose data is on enough bricks, while too few of those agree on the attributes
 // or the names. Each repair returns true if it has changed bricks.
+#include <fcntl.h>
+
 #include <utility>
 
 #include "core/invariant.h"
@@ -19,6 +21,13 @@ ChildSet left_behind_by(const Lookup::Reply& reply) {
   return ChildSet::from_bits(static_cast<std::uint32_t>(from_big_endian(bytes)));
 }
 
+Lookup lookup_for_alignment(const InodePtr& inode) {
+  Lookup look{.loc = Loc::of(inode), .xdata = cluster::request_attributes()};
+  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
+  look.xdata.set_int(keys::left_behind_xattr, 1);
+  return look;
+}
+
 Dict leaving_behind(ChildSet bricks) {
   Dict xdata;
   xdata.set_uint(keys::left_behind, bricks.bits());
@@ -29,18 +38,16 @@ Dict leaving_behind(ChildSet bricks) {
 
 /// cost  1 round trip, and those of the repair. Suspends.
 bool HeldLock::align_versions() {
+  if (is_dir() && !(answered_ & group_.unverified()).empty()) return align_entries();
   const ChildSet known = answered_ - unknown(), intact = sound() & known;
   const ChildSet with_same_data = most_alike(intact, [&](std::size_t child) {
     return std::pair(seen_[child].version.data, seen_[child].size);
   });
-  if (!group_.is_enough(lock_.inode->type() == S_IFREG ? with_same_data : intact)) return false;
-  Lookup look{.loc = Loc::of(lock_.inode), .xdata = cluster::request_attributes()};
-  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
-  look.xdata.set_int(keys::left_behind_xattr, 1);
-  const Answers<Lookup> found = group_.wind_all(known, lock_.call, look);
+  if (!group_.is_enough(with_same_data)) return false;
+  const Answers<Lookup> found =
+      group_.wind_all(known, lock_.call, lookup_for_alignment(lock_.inode));
   if (succeeded(found) != known) return false;
-  return group_.is_enough(with_same_data) ? align_attributes(with_same_data, found)
-                                          : align_entries(intact, found);
+  return align_attributes(with_same_data, found);
 }
 
 /// Returns bricks that have every synced change which the counter `word` covers, or none if only a
@@ -48,8 +55,9 @@ bool HeldLock::align_versions() {
 /// it can be that of an interrupted change which later ones have passed by.
 ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
                                             std::uint64_t Counters::* word) const {
-  const ChildSet known = succeeded(found);
-  invariant(group_.is_enough(known), "the bricks that decide include one of every quorum");
+  const ChildSet known = succeeded(found) - unknown();
+  invariant(group_.is_enough(succeeded(found)),
+            "the bricks that decide include one of every quorum");
   const auto version = [&](std::size_t child) { return seen_[child].version.*word; };
   if (const ChildSet alike = most_alike(known, version); group_.is_enough(alike)) return alike;
   ChildSet candidates = known;
@@ -114,46 +122,76 @@ bool HeldLock::align_attributes(ChildSet with_same_data, const Answers<Lookup>& 
                               .metadata = seen_[sources.front()].version.metadata});
 }
 
-/// The bricks of `intact` that have every synced change of the entries, although they differ in
-/// their versions. A brick that was down while a name was synced is not among them.
-ChildSet HeldLock::with_synced_entries(ChildSet intact, const Answers<Lookup>& found) const {
-  const ChildSet newest = with_every_synced_change(found, &Counters::data);
-  ChildSet behind;
-  for (const std::size_t child : newest) behind |= left_behind_by(**found[child]);
-  if (!behind.empty() && group_.is_enough(intact - behind)) {
-    reached("disperse: bricks that have lost only unsynced names are up to date");
-    return intact - behind;
-  }
-  // Without that record, the bricks with higher versions must be too few to have been a quorum.
-  const auto rank = [&](std::size_t child) {
-    return std::pair(seen_[child].version.metadata, seen_[child].version.data);
-  };
-  ChildSet chosen, ahead;
-  while (!group_.is_enough(chosen)) {
-    ahead = chosen;
-    std::pair<std::uint64_t, std::uint64_t> highest;
-    for (const std::size_t child : intact - ahead) highest = std::max(highest, rank(child));
-    for (const std::size_t child : intact - ahead)
-      if (rank(child) == highest) chosen.add(child);
-  }
-  return group_.is_enough(ahead | (unknown() - without_earlier_state())) ? ChildSet() : chosen;
+/// The bricks on which the directory has no version although their disks were not replaced: heal
+/// has just created it, or they have lost the first change of the root.
+ChildSet HeldLock::with_empty_directory() const {
+  ChildSet bricks = without_earlier_state();
+  for (const std::size_t child : answered_& group_.unverified())
+    if (seen_[child].version.is_zero() && !seen_[child].is_unfilled()) bricks.add(child);
+  return bricks;
 }
 
-/// Handles bricks that have lost an unsynced change of the version. They get a common version, and
-/// heal then repairs their entries.
-bool HeldLock::align_entries(ChildSet intact, const Answers<Lookup>& found) {
-  if ((intact & group_.unverified()).empty()) return false;
-  const ChildSet chosen = with_synced_entries(intact, found);
-  const ChildSet sources = with_every_synced_change(found, &Counters::metadata);
-  if (chosen.empty() || sources.empty()) return false;
-  Counters common;
-  for (const std::size_t child : intact) {
-    common.data = std::max(common.data, seen_[child].version.data);
-    common.metadata = std::max(common.metadata, seen_[child].version.metadata);
+/// The bricks that lack only unsynced changes of `newest`, as far as the counter `word` shows.
+ChildSet HeldLock::with_synced_entries(const Answers<Lookup>& found, ChildSet newest,
+                                       std::uint64_t Counters::* word) const {
+  const ChildSet known = answered_ - unknown();
+  ChildSet behind;
+  for (const std::size_t child : newest) behind |= left_behind_by(**found[child]);
+  if (!behind.empty()) {
+    if (known - behind != newest)
+      reached("disperse: bricks that have lost only unsynced names are up to date");
+    return (known - behind) | newest;
   }
-  common.metadata += group_.random_step();
-  if (is_dir()) common.data += group_.random_step();
-  return give_common_version(chosen, found, sources, common);
+  // Without that record, the bricks with higher versions must be too few to have been a quorum.
+  ChildSet current = newest;
+  for (const std::size_t child : known) {
+    ChildSet ahead = unknown() - with_empty_directory();
+    for (const std::size_t other : known)
+      if (seen_[other].version.*word > seen_[child].version.*word) ahead.add(other);
+    if (!group_.is_enough(ahead)) current.add(child);
+  }
+  return current;
+}
+
+/// The mark is synced, because later records of other bricks say that these have taken part.
+/// cost  0 or 2 round trips. Suspends.
+bool HeldLock::mark_outdated(ChildSet bricks) {
+  if (bricks.empty()) return true;
+  reached("disperse: a directory takes part before it has all synced names");
+  const Fsyncdir sync{.fd = Fd::anonymous(lock_.inode, O_RDONLY | O_DIRECTORY)};
+  const auto mark = [&](std::size_t child) -> Result<Fsyncdir::Reply> {
+    Dict counters;
+    counters.set_bytes(keys::dirty, encode(Counters{.data = outdated_bit}));
+    if (!seen_[child].is_outdated())
+      TRY_VOID(cluster::update_counters(group_, child, lock_, counters, {}, false));
+    return group_.wind(child, lock_.call, sync);
+  };
+  const Answers<Fsyncdir> answers = group_.ask_all<Fsyncdir>(bricks, mark);
+  group_.log_disk_errors("marking the directory", lock_.inode->gfid(), answers);
+  return succeeded(answers) == bricks;
+}
+
+/// Gives the newest version of a directory to the bricks that have lost only unsynced changes. If
+/// these are too few, the stale bricks get it too, with `outdated_bit`. Heal repairs the names.
+/// cost  2 to 7 round trips. Suspends.
+bool HeldLock::align_entries() {
+  const ChildSet pool = (answered_ - unknown()) | with_empty_directory();
+  if (!group_.is_enough(pool)) return false;
+  const Answers<Lookup> found =
+      group_.wind_all(pool, lock_.call, lookup_for_alignment(lock_.inode));
+  if (succeeded(found) != pool) return false;
+  const ChildSet with_names = with_every_synced_change(found, &Counters::data);
+  const ChildSet with_attributes = with_every_synced_change(found, &Counters::metadata);
+  if (with_names.empty() || with_attributes.empty()) return false;
+  // A brick that misses a sync falls behind only in the metadata version, and can then lose names.
+  const ChildSet unsynced = pool - with_synced_entries(found, with_attributes, &Counters::metadata);
+  const ChildSet current =
+      with_synced_entries(found, with_names, &Counters::data) - (unsynced & group_.unverified());
+  const ChildSet chosen = group_.is_enough(current) ? current : pool;
+  return mark_outdated(chosen - current) &&
+         give_common_version(chosen, found, with_attributes,
+                             {.data = seen_[with_names.front()].version.data,
+                              .metadata = seen_[with_attributes.front()].version.metadata});
 }
 
 }  // namespace ashlar::disperse

@@ -258,10 +258,13 @@ class HeldLock : public SharedLock {
   // align_versions.cc
   bool align_versions();
   bool align_attributes(ChildSet with_same_data, const Answers<Lookup>& found);
-  bool align_entries(ChildSet intact, const Answers<Lookup>& found);
+  bool align_entries();
   ChildSet with_every_synced_change(const Answers<Lookup>& found,
                                     std::uint64_t Counters::* word) const;
-  ChildSet with_synced_entries(ChildSet intact, const Answers<Lookup>& found) const;
+  ChildSet with_empty_directory() const;
+  ChildSet with_synced_entries(const Answers<Lookup>& found, ChildSet newest,
+                               std::uint64_t Counters::* word) const;
+  bool mark_outdated(ChildSet bricks);
   bool give_common_version(ChildSet bricks, const Answers<Lookup>& found, ChildSet sources,
                            const Counters& common);
 
