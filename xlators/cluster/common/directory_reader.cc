@@ -112,12 +112,17 @@ template <class F>
 Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   const bool must_agree = op.xdata.contains(listing_keys::must_agree);
   if (!op.fd->is_anonymous()) recheck_listings(call, op.fd->inode());
-  const std::optional<listing_keys::Digest> digest = digest_for(must_agree);
+  const InodePtr directory = op.fd->inode();
+  TRY(ChildSet good, good_listings(call, directory));
+  std::optional<listing_keys::Digest> digest = digest_for(must_agree);
+  // Otherwise two directories, listed from different bricks, could both show a moved file.
+  if (!must_agree && has_names_in_doubt(*directory, good)) {
+    digest = listing_keys::Digest::names;
+    good |= never_listed() & group_.up();
+  }
   if (!digest) return restart_listing(call, op, {});
   // Comparing the whole directory for each window would cost more than one listing of it.
   if (op.xdata.contains(sorted_window::from)) return Readdir::Reply{.at_end = true};
-  const InodePtr directory = op.fd->inode();
-  TRY(ChildSet good, good_listings(call, directory));
   Call own = caller_flags::for_housekeeping({.pid = call.pid, .priority = call.priority});
   bool are_alike = true;
   Nursery beside;

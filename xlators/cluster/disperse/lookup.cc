@@ -8,8 +8,10 @@
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/read_key.h"
+#include "xlators/cluster/common/recovery/name_survey.h"
 #include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/disperse/agreement.h"
+#include "xlators/cluster/disperse/directory_state.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -155,7 +157,8 @@ ChildSet Disperse::assess_directory(const Lookup& op, const SendLookup& send) {
   if (succeeded(answers) != group_.up() || !may_list()) return {};
   group_.record_unverified(answers);
   record_index_state(answers, asked_at, began);
-  return learn(*op.loc.inode, answers, group_.up(), asked_at).up_to_date;
+  const Known known = learn(*op.loc.inode, answers, group_.up(), asked_at);
+  return known.up_to_date - good_bricks_.state(*op.loc.inode).outdated;
 }
 
 /// Caches which bricks are up to date. `asked_at` is GoodBricks::epoch() before they were asked.
@@ -174,6 +177,9 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
     return {};
   }
   good_bricks_.learn(state, known.up_to_date, asked_at);
+  state.outdated = {};
+  for (const std::size_t child : known.up_to_date)
+    if (xattrs[child].is_outdated()) state.outdated.add(child);
   if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||
@@ -262,6 +268,14 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
       // A change of the name may have been under way.
       TRY(HeldLockPtr acquired, locks_.acquire(op.loc.parent, {}, call, false));
       held.emplace(locks_, std::move(acquired));
+      if (needs_name_recovery(group_, **held)) {
+        held.reset();
+        const Result<ChildSet> healed = heal_and_look_up(call, op, answers);
+        if (healed) return healed;
+        // If enough bricks agree, their answer shows no half of a rename either.
+        TRY(acquired, locks_.acquire(op.loc.parent, {}, call, false));
+        held.emplace(locks_, std::move(acquired));
+      }
       right = (*held)->members();
       answers = send_lookup(call, op);
     }
@@ -289,6 +303,13 @@ Result<ChildSet> Disperse::choose_trusted(Call& call, const Lookup& op, Answers<
     if (group_.is_enough(lacking)) return std::unexpected(absence_error(group_, answers));
   }
   // The bricks do not show whether the name exists.
+  return heal_and_look_up(call, op, answers);
+}
+
+/// Heals the name, repeats the lookup, and returns the bricks that have the name. Suspends.
+/// errors  noent · io: the name waits for bricks that are down · those of the heal
+Result<ChildSet> Disperse::heal_and_look_up(Call& call, const Lookup& op,
+                                            Answers<Lookup>& answers) {
   TRY_VOID(healer_.heal_name(call, op.loc.parent, op.loc.name));
   answers = send_lookup(call, op);
   if (const ChildSet made = alike(answers, succeeded(answers)); group_.is_enough(made)) {
@@ -342,6 +363,46 @@ Result<Void> Disperse::settle_name(Call& call, const Loc& name, const Gfid& gfid
                              "that are down, and let self-heal run",
                              describe(name)));
   return held->confirm(right, ChangeType::entry);
+}
+
+/// A brick that has not returned from a power loss may be the only one that has kept the removal of
+/// this file. It falls behind in the file's directories, so that the removal cannot take the writes
+/// that follow. The file stays usable if that fails, because a loss needs a further failure.
+/// cost  0; after such a power loss 1 round trip, and 2 more once for each directory. Suspends.
+void Disperse::settle_names_of(const Call& caller, const InodePtr& file) {
+  if (group_.up() == group_.all() || !are_names_in_doubt(group_, group_.up())) return;
+  const Shield shield;
+  const std::uint32_t generation = group_.generation();
+  if (good_bricks_.state(*file).names_settled_in == generation) return;
+  Call call{.pid = caller.pid};
+  Lookup look{.loc = Loc::of(file)};
+  look.xdata.set_int(lookup_keys::all_gfid2path, 0);
+  const auto settle = [&]() -> Result<Void> {
+    const Answers<Lookup> answers = send_lookup(call, look);
+    if (!group_.is_enough(succeeded(answers) | without_object(answers)))
+      return std::unexpected(group_.relevant_error(answers));
+    Dict references;
+    merge_gfid2path(look, answers, succeeded(answers), references);
+    for (const cluster::EntryName& name : cluster::recorded_names_in(references)) {
+      const InodePtr directory = inodes().intern(name.directory, S_IFDIR);
+      InodeState& state = good_bricks_.state(*directory);
+      if (state.names_settled_in == generation ||
+          name.directory == cluster::anonymous_directory_gfid(group_))
+        continue;
+      TRY(auto acquired, unless_gone(locks_.acquire(directory, {}, call, false)));
+      if (!acquired) continue;
+      const LockRef held(locks_, *std::move(acquired));
+      TRY_VOID(held->prepare(ChangeType::entry));
+      state.names_settled_in = generation;
+    }
+    good_bricks_.state(*file).names_settled_in = generation;
+    return Void{};
+  };
+  if (const Result<Void> settled = settle(); !settled)
+    log_.warning(
+        "<gfid:{}>: cannot record that the bricks which are down are stale for its directory; "
+        "start or replace them: {}",
+        file->gfid().text(), describe(settled.error()));
 }
 
 Result<Lookup::Reply> Disperse::fop(Call& call, Lookup& op) {
@@ -477,7 +538,8 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   const ChildSet best = size ? up_to_date & having : with_latest_attributes(answers, having);
   const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
   const bool is_divergent = size && has_divergent_brick(*inode, answers, up_to_date, *size);
-  if ((is_behind || is_divergent) && !call.is_internal()) heal_in_background(inode);
+  const bool is_outdated = !good_bricks_.state(*inode).outdated.empty();
+  if ((is_behind || is_divergent || is_outdated) && !call.is_internal()) heal_in_background(inode);
   ChildSet senders = best.empty() ? having : best;
   if (good_bricks_.state(*inode).has_dirty_attributes)
     senders = with_prevailing_attributes(answers, senders, group_.unverified());

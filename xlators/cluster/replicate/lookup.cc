@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/replicate/replicate.h"
 #include "xlators/cluster/replicate/torn_layout.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -92,6 +93,20 @@ Result<Void> check_no_return(Group& group, const Answers<Lookup>& answers) {
   return group.raise(Errno::notconn,
                      "a brick may still have the removed file; start the bricks that are down, and "
                      "let self-heal run");
+}
+
+/// Returns the `good` children if they agree on a name, or else those that agree with a quorum.
+/// errors  `failure`: there are none
+Result<ChildSet> with_name_of_quorum(const Group& group, const Answers<Lookup>& answers,
+                                     ChildSet good, const Error& failure) {
+  const auto target = [&](std::size_t child) {
+    return *answers[child] ? (*answers[child])->stat.gfid : Gfid::null();
+  };
+  const ChildSet known = succeeded(answers) | without_object(answers);
+  if (most_alike(good & known, target) == (good & known)) return good;
+  const ChildSet most = most_alike(known, target);
+  if (!group.quorum().is_met(most)) return std::unexpected(failure);
+  return good & most;
 }
 
 /// With a thin arbiter, one brick is enough to serve a file that is unlinked but open.
@@ -396,6 +411,10 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     if (!healed && healed.error() == Errno::nospc && is_failed_creation(call, answers, good_before))
       return op.xdata.contains(lookup_keys::for_certain) ? std::unexpected(healed.error())
                                                          : raise(Errno::noent);
+    // A renamed file must not show under both names, so only a quorum can answer without heal.
+    if (!healed && are_names_in_doubt(parent, group_.arbiters())) {
+      TRY(good_before, with_name_of_quorum(group_, answers, good_before, healed.error()));
+    }
     if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
     if (healed == Healed::healed) fill_restored_file(call, parent, answers);
   } else if (differ_in_nlink(op, answers)) {

@@ -106,13 +106,21 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
   const ChildSet rivals = candidates - arbiters;
   if (unverified.empty() || rivals.empty()) return {};
   if (!unverified.contains(rivals)) return {.distrusted = unverified};
-  if (rivals.size() == 1) {
+  // Once a second brick has lost power, only synced changes are promised, and the rival has them.
+  // Otherwise the choice between two unverified replicas would itself make the object wait.
+  if (rivals.size() == 1 && unverified_among(seen).size() == 1) {
     const ChildSet down = seen[rivals.front()]->down - arbiters;
     if (!(down - accused(witnesses_of(seen), type)).empty())
       return {.distrusted = candidates, .must_wait = true};
   }
   if (type == ChangeType::entry) return {.merged = candidates};
   return {.distrusted = candidates - ChildSet::of(best_unverified(seen, rivals, type))};
+}
+
+bool are_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {
+  const ChildSet good = answered(seen) - accused(witnesses_of(seen), ChangeType::entry);
+  const ChildSet deciding = (good - arbiters).empty() ? good : good - arbiters;
+  return !deciding.empty() && unverified_among(seen).contains(deciding);
 }
 
 bool is_blame_missing(const Group& group, const ReplicaStates& seen) {

@@ -15,19 +15,22 @@ struct Judgement {
   ChildSet distrusted;
   /// Directories whose names must be merged, because none of them is better than the others.
   ChildSet merged;
-  /// The only candidate is unverified, and a brick that may know better is down.
+  /// The only candidate is the only unverified replica, and a brick that may know better is down.
   bool must_wait = false;
 };
 
 /// A verified replica beats every unverified one. If all are unverified, each of them has
 /// everything that was synced, and the rule is to keep as much of the rest as possible: the largest
-/// file, the latest attributes, and the names of all directories. All clients reach the same
+/// file, the latest attributes, and the files in all directories. All clients reach the same
 /// judgement.
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 
 /// Whether any of the bricks that answered is unverified.
 bool has_unverified(const ReplicaStates& seen);
+/// Whether all good replicas of a directory are unverified. cluster::NameRecovery must then decide
+/// the names on which they differ, before heal merges the rest.
+bool are_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters);
 /// Whether blame_unverified() would change anything.
 bool is_blame_missing(const Group& group, const ReplicaStates& seen);
 

@@ -198,7 +198,7 @@ Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, cons
   const InodePtr directory = group_.inodes().intern(stat);
   const Result<bool> is_it = is_located_at(call, child, directory, place);
   TRY_VOID(check_handle_was_read(is_it));
-  if (!is_it.value_or(false)) return false;
+  if (is_it == false) return false;
   // move_directory() renames whatever has the name at which it has found the directory. The lock
   // keeps the caller from giving that name to another object in between.
   const auto move_aside = [&]() -> Result<Void> {
@@ -206,7 +206,10 @@ Result<bool> AnonymousInodes::keep_directory(Call& call, std::size_t child, cons
     if (!here) return Void{};  // the heal of its new name has moved it
     return set_aside(call, child, place, stat.gfid);
   };
-  const Result<Void> moved = with_names_lock(call, ChildSet::of(child), directory, move_aside);
+  // A damaged handle does not show that the contents are obsolete. No other heal can find such a
+  // directory, and the rename gives it a new handle.
+  const Result<Void> moved =
+      is_it ? with_names_lock(call, ChildSet::of(child), directory, move_aside) : move_aside();
   if (moved) return true;
   // An earlier directory with the same gfid is already there, and is not empty.
   if (moved.error() == Errno::notempty || moved.error() == Errno::exist) return false;
@@ -251,8 +254,9 @@ Result<bool> AnonymousInodes::move_directory(Call& call, std::size_t child,
 
 Result<std::size_t> AnonymousInodes::count_names(Call& call, std::size_t child,
                                                  const InodePtr& object) {
-  TRY(const Lookup::Reply there, group_.wind(child, call, Lookup{.loc = Loc::of(object)}));
-  const std::size_t names = there.stat.is_dir() ? 1 : there.stat.nlink;
+  TRY(const auto there, unless_gone(group_.wind(child, call, Lookup{.loc = Loc::of(object)})));
+  if (!there) return 0;
+  const std::size_t names = there->stat.is_dir() ? 1 : there->stat.nlink;
   TRY(const InodePtr home, find(call, child));
   if (!home || names == 0) return names;
   const auto anonymous =

@@ -52,6 +52,10 @@ class AnonymousInodes {
   /// errors  the children's · those of `make`
   Result<Void> replace(Call& call, std::size_t child, const Loc& place, const Iatt& old,
                        const Gfid& gfid, const std::function<Result<Void>(const Loc&)>& make);
+  /// Moves the name into the hidden directory, even if its object has others. Requires
+  /// can_replace(). cost  2 to 4 round trips. Suspends.
+  /// errors  the child's
+  Result<Void> set_aside(Call& call, std::size_t child, const Loc& place, const Gfid& gfid);
   /// Links the file into the hidden directory on `children`, and then calls `remove`, which removes
   /// its other name.
   /// cost  2 round trips, and 2 to 4 for each child. Suspends.
@@ -64,12 +68,15 @@ class AnonymousInodes {
   /// cost  2 round trips, for a directory 5. Suspends.
   /// errors  the child's
   Result<bool> restore(Call& call, std::size_t child, const InodePtr& object, const Loc& place);
-  /// The number of names that the object has on the child, not counting the hidden directory.
+  /// The number of names that the object has on the child, not counting the hidden directory. It
+  /// is 0 if the child reports that it lacks the object.
   /// cost  3 round trips. Suspends.
   /// errors  the child's
   Result<std::size_t> count_names(Call& call, std::size_t child, const InodePtr& object);
-  bool has_name(Call& call, std::size_t child, const InodePtr& object) {
-    return count_names(call, child, object).value_or(0) > 0;
+  /// As count_names().
+  Result<bool> has_name(Call& call, std::size_t child, const InodePtr& object) {
+    TRY(const std::size_t names, count_names(call, child, object));
+    return names > 0;
   }
   /// Removes the object from the child's hidden directory, if it is there.
   /// cost  2 round trips. Suspends.
@@ -89,7 +96,6 @@ class AnonymousInodes {
                               const Loc& place);
   bool must_keep(Call& call, std::size_t child, const Iatt& file);
   Result<Void> remove_file(Call& call, std::size_t child, const Loc& place);
-  Result<Void> set_aside(Call& call, std::size_t child, const Loc& place, const Gfid& gfid);
   Result<bool> keep_directory(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
   /// Returns the hidden directory, or null if the child has none.
   /// errors  the child's

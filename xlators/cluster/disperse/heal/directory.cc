@@ -14,6 +14,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/listing.h"
+#include "xlators/cluster/disperse/directory_state.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -40,18 +41,6 @@ ChildSet with_commonest_object(const Answers<Lookup>& answers, ChildSet candidat
   return most_alike(having, object_on) & candidates;
 }
 
-/// The bricks on which the locked directory is on a new disk, and may still lack any name.
-ChildSet unfilled_in(const HeldLock& held) {
-  ChildSet found;
-  for (const std::size_t child : held.locked() & held.answered()) {
-    const EcXattrs& xattrs = held.xattrs_of(child);
-    const bool is_new_root =
-        held.inode()->is_root() && xattrs.version.is_zero() && !held.version().is_zero();
-    if (is_new_root || xattrs.is_unfilled()) found.add(child);
-  }
-  return found;
-}
-
 }  // namespace
 
 Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
@@ -60,6 +49,11 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
   Call call = own_call(caller);
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(parent, {}, call, false));
+  if (needs_name_recovery(group_, *acquired)) {
+    locks_.release(acquired);
+    TRY_VOID(recover_name(call, Loc::of(parent, entry)));
+    TRY(acquired, locks_.acquire(parent, {}, call, false));
+  }
   const LockRef held(locks_, std::move(acquired));
   const Turn turn(good_bricks_.state(*parent).names, Extent::of_names({entry}));
   return heal_locked_name(call, *held, Loc::of(parent, entry));
@@ -143,6 +137,7 @@ Result<Healed> Healer::for_each(const DifferingNames& names,
 Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const Inspection& found) {
   constexpr std::size_t any = std::numeric_limits<std::size_t>::max();
   const std::size_t few = group_.options().heals_at_once ? 32 : 0;
+  TRY_VOID(recover_directory(call, directory, found));
   TRY(const std::optional<Healed> healed, heal_directory_locked(call, directory, found, few));
   if (healed) return *healed;
   return with_healer_lock(call, directory, [&]() -> Result<Healed> {
@@ -159,7 +154,7 @@ Result<Healed> Healer::heal_names(Call& call, const InodePtr& directory, const I
 }
 
 /// Heals the directory under a single lock. Returns nothing if more than `most` names differ.
-/// cost  5 round trips, and those of heal_locked_name() for each name. Suspends.
+/// cost  6 round trips, and those of heal_locked_name() for each name. Suspends.
 Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const InodePtr& directory,
                                                             const Inspection& found,
                                                             std::size_t most) {
@@ -173,7 +168,10 @@ Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const In
     TRY(const Healed worst, for_each(names, [&](const std::string& entry) {
           return heal_locked_name(call, held, Loc::of(directory, entry));
         }));
-    const ChildSet right = worst == Healed::incomplete ? ChildSet() : held.locked();
+    ChildSet right = worst == Healed::incomplete ? ChildSet() : held.locked();
+    // A brick that counts as up to date must keep all synced names through a power loss.
+    const Fsyncdir sync{.fd = Fd::anonymous(directory, O_RDONLY | O_DIRECTORY)};
+    right -= failed(group_.wind_all(right - held.members(), call, sync));
     TRY(const Healed healed, finish(call, held, ask_attributes(call, held), {.right = right}));
     return names.size() == 0 ? healed : worse(healed, Healed::healed);
   };
@@ -206,22 +204,31 @@ Healer::Holders Healer::find_holders(Call& call, const HeldLock& held, const Ino
   return found;
 }
 
-/// Whether enough fragments are consistent; stale fragments do not count. Returns nothing if that
-/// is unknown because a holder did not answer.
+/// Whether enough fragments are consistent; stale fragments do not count.
 ///
 /// If one of `witnesses` has carried out the file's removal, a rollback does not count: the removal
 /// may be completed, but the file must not stay without its acknowledged writes.
 /// cost  0, or 2 round trips if a change is under way, or was interrupted. Suspends.
-std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
-                                         const Holders& holders, ChildSet witnesses) {
+/// errors  as can_lock()
+Result<bool> Healer::is_decodable(const Call& call, const InodePtr& file, const Holders& holders,
+                                  ChildSet witnesses) {
   if (!group_.is_being_removed(witnesses - holders.all, holders.answered, holders.xattrs) &&
       group_.is_enough(most_that_fit(holders.answered, holders.xattrs)))
     return true;
+  return can_lock(call, file, holders.all, witnesses);
+}
+
+/// Whether the file has enough consistent fragments after the repairs that its lock makes.
+/// cost  2 round trips, and those of the repairs. Suspends.
+/// errors  the lock's, unless all `holders` have answered and too few of them agree
+Result<bool> Healer::can_lock(const Call& call, const InodePtr& file, ChildSet holders,
+                              ChildSet witnesses) {
   HeldLock held(group_, file, {}, call);
   held.set_witnesses(witnesses);
   const Result<Void> begun = held.begin(false);
   if (begun) held.end();
-  if (!begun && !held.answered().contains(holders.all)) return std::nullopt;
+  if (!begun && (begun.error() != Errno::io || !held.answered().contains(holders)))
+    return std::unexpected(begun.error());
   return begun.has_value();
 }
 
@@ -229,8 +236,9 @@ std::optional<bool> Healer::is_decodable(const Call& call, const InodePtr& file,
 /// only `source` has found may therefore belong to a deletion that the others are about to make. It
 /// has no version, and unlike after an interrupted rename, no brick has it under another path.
 /// cost  0 or 2 round trips. Suspends.
-bool Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
-                             const Lookup::Reply& directory) {
+/// errors  a brick's
+Result<bool> Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
+                                     const Lookup::Reply& directory) {
   if (!directory.stat.is_dir() || !EcXattrs::read(directory.xdata).version.is_zero()) return false;
   constexpr KeyName path_key{"glusterfs.ancestry.path"};
   const auto ask_path = [&](const Gfid& gfid) {
@@ -238,27 +246,37 @@ bool Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
                     .name_ = std::string(path_key.text)};
   };
   const auto top = group_.wind(source, call, ask_path(trash::folder_gfid));
+  TRY_VOID(cluster::check_handle_was_read(top));
   if (!top) return false;  // the trash has never been on
   const std::string prefix = std::string(top->dict.get_text(path_key).value_or("/")) + '/';
   const Answers<Getxattr> answers = group_.wind_all(bricks, call, ask_path(directory.stat.gfid));
+  for (const std::size_t child : failed(answers))
+    TRY_VOID(cluster::check_handle_was_read(*answers[child]));
   std::set<std::string_view> paths;
   for (const std::size_t child : succeeded(answers))
     paths.insert((*answers[child])->dict.get_text(path_key).value_or(""));
   return paths.size() == 1 && paths.begin()->starts_with(prefix);
 }
 
-/// Heals one name; the caller holds the directory's lock. The lock's members are the sources: a
-/// name that none of them has is removed. If they differ, a change was interrupted, and the object
-/// stays if enough bricks have it.
-Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
+/// cost  1 round trip. Suspends.
+/// errors  that of a locked brick which neither finds the name nor reports it absent
+Result<Answers<Lookup>> Healer::look_at_name(Call& call, const HeldLock& held, const Loc& place) {
   Lookup look{.loc = place};
   look.xdata.set_int(ashlar::keys::gfidless_lookup, 1);
   look.xdata.set_int(ashlar::keys::mdata, 1);
   EcXattrs::request(look.xdata);
-  const Answers<Lookup> answers = group_.wind_all(held.locked(), call, look);
-  ChildSet having = succeeded(answers);
-  if ((having | without_object(answers)) != held.locked())
+  Answers<Lookup> answers = group_.wind_all(held.locked(), call, look);
+  if ((succeeded(answers) | without_object(answers)) != held.locked())
     return std::unexpected(group_.relevant_error(answers));
+  return answers;
+}
+
+/// Heals one name; the caller holds the directory's lock. The lock's members are the sources,
+/// unless they are outdated: a name that no source has is removed. If the members differ, a change
+/// was interrupted, and the object stays if enough bricks have it.
+Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
+  TRY(const Answers<Lookup> answers, look_at_name(call, held, place));
+  ChildSet having = succeeded(answers);
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
   const ChildSet members = group_.prefer_verified(held.members());
   if (!group_.is_enough(members)) return Healed::incomplete;
@@ -272,7 +290,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
       TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
   const ChildSet unfilled = unfilled_in(held);
   const ChildSet witnesses = (members - unfilled).empty() ? members : members - unfilled;
-  ChildSet candidates = having & members, same;
+  const ChildSet current = members - outdated_in(held);
+  ChildSet candidates = having & (current.empty() ? members : current), same;
   bool is_kept = false;
   // After an interrupted rename, the file that was to be replaced may already be lost. The other
   // file then gets the name.
@@ -288,14 +307,18 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
     const ChildSet down = group_.all() - held.locked();
     const bool may_exist = group_.is_enough(holders.all | down);
     const bool may_be_gone = group_.is_enough((members - same) | down);
-    if (may_exist && may_be_gone && !down.empty()) return Healed::incomplete;
-    is_kept = may_exist || (object->is_dir() && !may_be_gone) ||
-              is_new_in_trash(call, held.locked(), same.front(), **answers[same.front()]);
+    // Empty fragments would make a file that was never synced pass for one that has been damaged.
+    const bool needs_absent = !group_.is_enough(holders.all) && needs_name_recovery(group_, held);
+    if (may_exist && (may_be_gone || needs_absent) && !down.empty()) return Healed::incomplete;
+    is_kept = may_exist || (object->is_dir() && !may_be_gone);
+    if (!is_kept) {
+      TRY(is_kept, is_new_in_trash(call, held.locked(), same.front(), **answers[same.front()]));
+    }
     // An interrupted removal may have left too few fragments, unless bricks that are down have
-    // more.
-    const bool may_be_broken = stat(same.front()).is_regular() && holders.all != group_.all();
-    if (!is_kept || !may_be_broken) continue;
-    const std::optional<bool> is_readable = is_decodable(call, object, holders, members - unfilled);
+    // more. The only evidence of a removal is an up-to-date brick that lacks the file.
+    const ChildSet removers = current - unfilled - holders.all;
+    if (!is_kept || !stat(same.front()).is_regular() || removers.empty()) continue;
+    const Result<bool> is_readable = is_decodable(call, object, holders, removers);
     // A file that may be lost must not take the name from another file.
     if (!is_readable && !candidates.empty()) return Healed::incomplete;
     if (is_readable == false) {

@@ -287,6 +287,11 @@ Result<ChildSet> Healer::raise_versions(Call& call, const HeldLock& held, ChildS
     if (!right.contains(child)) step.data = growth = 0;
     counters[child].set_bytes(keys::version, encode(step));
     if (growth != 0) counters[child].set_bytes(keys::size, encode(growth));
+    // With all bricks, finish() clears the whole dirty counter.
+    if (had.is_outdated() && right.contains(child) && right != group_.all()) {
+      counters[child].set_bytes(keys::dirty, encode(Counters{.data = 1 - outdated_bit}));
+      updated.add(child);
+    }
     if (!step.is_zero() || growth != 0 || content.filled.contains(child)) updated.add(child);
   }
   const auto answers = group_.ask_all<Xattrop>(updated, [&](std::size_t child) {

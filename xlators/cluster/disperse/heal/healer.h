@@ -123,10 +123,13 @@ class Healer final : public HealWork {
                                                       const Inspection& found, std::size_t most);
   Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
-  std::optional<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders,
-                                   ChildSet witnesses);
-  bool is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
-                       const Lookup::Reply& directory);
+  Result<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders,
+                            ChildSet witnesses);
+  Result<bool> can_lock(const Call& call, const InodePtr& file, ChildSet holders,
+                        ChildSet witnesses);
+  Result<Answers<Lookup>> look_at_name(Call& call, const HeldLock& held, const Loc& place);
+  Result<bool> is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
+                               const Lookup::Reply& directory);
   Result<Healed> propagate_name(Call& call, const HeldLock& held, const Loc& place,
                                 const Answers<Lookup>& answers, std::size_t source);
   Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
@@ -135,6 +138,11 @@ class Healer final : public HealWork {
                                    const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having, bool is_parent_unfilled);
+
+  // name_recovery.cc
+  class Recovery;
+  Result<Void> recover_name(Call& call, const Loc& place);
+  Result<Void> recover_directory(Call& call, const InodePtr& directory, const Inspection& found);
 
   // verify.cc
   Result<Void> add_to_heal_index(Call& call, const InodePtr& inode, const Inspection& found);

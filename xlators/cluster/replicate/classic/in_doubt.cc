@@ -39,8 +39,8 @@ ChildSet Healer::in_doubt(const Inspection& found, const Inspection& directory) 
 /// other directory's sources the other name. A name that they lack is removed only if they have its
 /// object under another name. While children are down, see first_present().
 /// cost  0, or 3 round trips for each child that lacks the name. Suspends.
-ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
-                                     const Inspection& directory, ChildSet sources) {
+Result<ChildSet> Healer::carried_out_by_most(Call& call, const Inspection& found,
+                                             const Inspection& directory, ChildSet sources) {
   if (directory.present != group_.all()) return first_present(call, found, directory);
   const ChildSet doubting = in_doubt(found, directory);
   const auto object_of = [&](std::size_t child) { return object_on(found.seen, child); };
@@ -54,10 +54,12 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
     return most;
   }
   const ChildSet having = sources & found.with_gfid();
-  if (having.empty()) return {};
+  if (having.empty()) return ChildSet();
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
-  for (const std::size_t child : most)
-    if (!anonymous_.has_name(call, child, object)) return {};
+  for (const std::size_t child : most) {
+    TRY(const bool is_named, anonymous_.has_name(call, child, object));
+    if (!is_named) return ChildSet();
+  }
   reached("replicate heal: a majority's rename removes the old name");
   return most;
 }
@@ -67,18 +69,21 @@ ChildSet Healer::carried_out_by_most(Call& call, const Inspection& found,
 /// acknowledged, and clients may have filled the directory since. Empty if there is no such
 /// directory.
 /// cost  0, or 3 round trips for each authority. Suspends.
-ChildSet Healer::keep_directory(Call& call, const Inspection& found, const Inspection& directory,
-                                ChildSet authorities) {
+Result<ChildSet> Healer::keep_directory(Call& call, const Inspection& found,
+                                        const Inspection& directory, ChildSet authorities) {
   const ChildSet having = succeeded(found.answers);
-  if (having.empty() || !(having & authorities).empty()) return {};
-  if (!in_doubt(found, directory).contains(authorities)) return {};
+  if (having.empty() || !(having & authorities).empty()) return ChildSet();
+  if (!in_doubt(found, directory).contains(authorities)) return ChildSet();
   const ChildSet alike =
       most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
   const Iatt& stat = found.seen[alike.front()]->stat;
   const ChildSet down = group_.all() - directory.present;
-  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | down)) return {};
-  for (const std::size_t child : authorities)
-    if (anonymous_.has_name(call, child, group_.inodes().intern(stat))) return {};
+  if (!stat.is_dir() || stat.gfid.is_null() || !group_.quorum().may_heal(alike | down))
+    return ChildSet();
+  for (const std::size_t child : authorities) {
+    TRY(const bool is_named, anonymous_.has_name(call, child, group_.inodes().intern(stat)));
+    if (is_named) return ChildSet();
+  }
   if (group_.quorum().may_heal(alike))
     reached("replicate heal: a majority's directory stays although the sources lack it");
   else
@@ -153,8 +158,8 @@ bool Healer::is_removed_by_most(const Inspection& copies, const Inspection& dire
 /// changed it after the rename. Empty if there are none, if they lack a good replica, or if the
 /// renamed file could be left without a name although no client has deleted it.
 /// cost  0, or up to 7 round trips for each child. Suspends.
-ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
-                                   ChildSet authorities) {
+Result<ChildSet> Healer::with_changed_file(Call& call, const Inspection& found,
+                                           const Inspection& directory, ChildSet authorities) {
   const ChildSet having = found.with_gfid();
   const ChildSet keepers =
       most_alike(having, [&](std::size_t child) { return object_on(found.seen, child); });
@@ -162,32 +167,32 @@ ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const In
   if (directory.present != group_.all() || renamers.empty() ||
       !group_.quorum().is_needed(keepers) || found.seen[keepers.front()]->stat.is_dir() ||
       !in_doubt(found, directory).contains(renamers))
-    return {};
+    return ChildSet();
   Witnesses witnesses(group_.size());
   for (const std::size_t child : keepers) witnesses[child] = found.witnesses[child];
   const ChildSet old_data = accused(witnesses, ChangeType::data);
   const ChildSet old_attributes = accused(witnesses, ChangeType::metadata);
   if (!(old_data | old_attributes).contains(renamers) ||
       old_data.contains(keepers - group_.arbiters()) || old_attributes.contains(keepers))
-    return {};
+    return ChildSet();
   for (const std::size_t child : renamers) {
     const InodePtr renamed = group_.inodes().intern(found.seen[child]->stat);
-    if (renamed->is_dir()) return {};
-    if (anonymous_.count_names(call, child, renamed).value_or(0) > 1) continue;
+    if (renamed->is_dir()) return ChildSet();
+    TRY(const std::size_t names, anonymous_.count_names(call, child, renamed));
+    if (names > 1) continue;
     // remove_unless_last() keeps the keepers' name while the others have an anonymous inode.
-    if (!anonymous_.are_used()) return {};
+    if (!anonymous_.are_used()) return ChildSet();
     ChildSet nameless;
     for (const std::size_t keeper : keepers) {
-      if (anonymous_.has_name(call, keeper, renamed)) continue;
-      if (!found.witnesses[child]->pending[keeper].is_zero() ||
-          !group_.wind(keeper, call, Lookup{.loc = Loc::of(renamed)}) ||
-          anonymous_.count_names(call, keeper, renamed) != 0U)
-        return {};
+      TRY(const bool is_named, anonymous_.has_name(call, keeper, renamed));
+      if (is_named) continue;
+      TRY(const auto kept, unless_gone(group_.wind(keeper, call, Lookup{.loc = Loc::of(renamed)})));
+      if (!kept || !found.witnesses[child]->pending[keeper].is_zero()) return ChildSet();
       nameless.add(keeper);
     }
     // A good replica without a name on a source shows that a client has deleted the file. On a
     // stale child, heal may have removed an earlier name.
-    if (!nameless.empty() && (nameless & authorities).empty()) return {};
+    if (!nameless.empty() && (nameless & authorities).empty()) return ChildSet();
   }
   reached("replicate heal: a minority's rename is undone because the replaced file has changed");
   return keepers;
@@ -198,25 +203,34 @@ ChildSet Healer::with_changed_file(Call& call, const Inspection& found, const In
 /// would lose both names if the rename were undone here. A source has every acknowledged change,
 /// which makes its outcome a valid one.
 /// cost  0, or up to 8 round trips for each source with another file. Suspends.
-std::optional<std::size_t> Healer::with_renamed_file(Call& call, const Inspection& found,
-                                                     const Inspection& directory, ChildSet sources,
-                                                     ChildSet keepers) {
+Result<std::optional<std::size_t>> Healer::with_renamed_file(Call& call, const Inspection& found,
+                                                             const Inspection& directory,
+                                                             ChildSet sources, ChildSet keepers) {
   const Iatt& replaced = found.seen[keepers.front()]->stat;
   if (directory.present != group_.all() || replaced.is_dir()) return std::nullopt;
-  const auto look_up = [&](ChildSet children, const Iatt& stat) {
-    return group_.wind_all(children, call, Lookup{.loc = Loc::of(group_.inodes().intern(stat))});
+  const auto is_on_any = [&](ChildSet children, const Iatt& stat) -> Result<bool> {
+    const Lookup look{.loc = Loc::of(group_.inodes().intern(stat))};
+    for (const std::size_t child : children) {
+      TRY(const auto there, unless_gone(group_.wind(child, call, look)));
+      if (there) return true;
+    }
+    return false;
   };
   const auto names_of = [&](std::size_t child, const Iatt& stat) {
-    return anonymous_.count_names(call, child, group_.inodes().intern(stat)).value_or(1);
+    return anonymous_.count_names(call, child, group_.inodes().intern(stat));
   };
   for (const std::size_t child : (sources & found.with_gfid()) - keepers) {
     const Iatt& renamed = found.seen[child]->stat;
     if (renamed.is_dir() || may_have_missed(child, found, directory, keepers)) continue;
-    if (succeeded(look_up(keepers, renamed)).empty()) continue;
+    TRY(const bool is_known, is_on_any(keepers, renamed));
+    if (!is_known) continue;
     // If the child has both files, either can be the renamed one. A file's last name then stays.
-    const bool has_both = without_object(look_up(ChildSet::of(child), replaced)).empty();
-    if (has_both && (names_of(child, renamed) > 1 || names_of(keepers.front(), replaced) < 2))
-      continue;
+    TRY(const bool has_both, is_on_any(ChildSet::of(child), replaced));
+    if (has_both) {
+      TRY(const std::size_t renamed_names, names_of(child, renamed));
+      TRY(const std::size_t replaced_names, names_of(keepers.front(), replaced));
+      if (renamed_names > 1 || replaced_names < 2) continue;
+    }
     reached("replicate heal: a minority's rename that has replaced a file stays");
     return child;
   }
@@ -309,27 +323,30 @@ ChildSet Healer::decisive(const Inspection& found, const Inspection& directory) 
 /// keeps a name on each child, whichever children fail in between. Empty if the first child cannot
 /// decide yet.
 /// cost  0, or 3 round trips for each child. Suspends.
-ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspection& directory) {
+Result<ChildSet> Healer::first_present(Call& call, const Inspection& found,
+                                       const Inspection& directory) {
   const Witnesses& witnesses = directory.witnesses;
   const ChildSet behind =
       accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data);
   const ChildSet having = succeeded(found.answers);
   if (!(behind & directory.present).empty() || !has_dirty(witnesses, ChangeType::entry) ||
       having.empty())
-    return {};
+    return ChildSet();
   const Identity wanted = object_on(found.seen, having.front());
   for (const std::size_t child : having)
-    if (object_on(found.seen, child) != wanted) return {};
+    if (object_on(found.seen, child) != wanted) return ChildSet();
   const std::size_t first = directory.present.front();
   if (!wanted.gfid.is_null() && found.seen[first] && having != directory.present)
     reached("replicate heal: the first present brick's new name stays");
   if (wanted.gfid.is_null() || found.seen[first])
     return wanted.gfid.is_null() ? ChildSet() : ChildSet::of(first);
   const InodePtr object = group_.inodes().intern(found.seen[having.front()]->stat);
-  const std::size_t names = anonymous_.count_names(call, first, object).value_or(0);
-  if (names == 0) return {};
-  for (const std::size_t child : having)
-    if (anonymous_.count_names(call, child, object).value_or(0) <= names) return {};
+  TRY(const std::size_t names, anonymous_.count_names(call, first, object));
+  if (names == 0) return ChildSet();
+  for (const std::size_t child : having) {
+    TRY(const std::size_t own_names, anonymous_.count_names(call, child, object));
+    if (own_names <= names) return ChildSet();
+  }
   reached("replicate heal: the first present brick's rename removes the old name");
   return ChildSet::of(first);
 }
@@ -338,8 +355,8 @@ ChildSet Healer::first_present(Call& call, const Inspection& found, const Inspec
 /// change that `right` lack. The name must then wait for them, or a renamed file could lose both
 /// names.
 /// cost  0; if a child in doubt differs up to 7 round trips. Suspends.
-bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
-                                const Inspection& directory, ChildSet right) {
+Result<bool> Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
+                                        const Inspection& directory, ChildSet right) {
   const Identity wanted = right.empty() ? Identity{} : object_on(found.seen, right.front());
   const ChildSet doubting = in_doubt(found, directory);
   for (const std::size_t child : doubting) {
@@ -355,7 +372,8 @@ bool Healer::may_be_carried_out(Call& call, const Loc& place, const Inspection& 
       return true;
     }
     const InodePtr object = group_.inodes().intern(found.seen[right.front()]->stat);
-    if (anonymous_.has_name(call, child, object)) {
+    TRY(const bool is_named, anonymous_.has_name(call, child, object));
+    if (is_named) {
       reached("replicate heal: an old name waits for a brick that may have carried out the rename");
       return true;
     }
@@ -437,9 +455,10 @@ std::optional<std::size_t> Healer::rename_survivor(const Inspection& found,
 /// every acknowledged change, so the first one's file stays. Returns nothing without signs of an
 /// interrupted change of this name, and while the heal of another name can still decide.
 /// cost  up to 6 round trips for each source. Suspends.
-std::optional<std::size_t> Healer::first_in_doubt(Call& call, const Loc& place,
-                                                  const Inspection& found,
-                                                  const Inspection& directory, ChildSet sources) {
+Result<std::optional<std::size_t>> Healer::first_in_doubt(Call& call, const Loc& place,
+                                                          const Inspection& found,
+                                                          const Inspection& directory,
+                                                          ChildSet sources) {
   const Witnesses& witnesses = directory.witnesses;
   const ChildSet having = (sources & found.with_gfid()) - group_.arbiters();
   const ChildSet behind =
@@ -454,10 +473,11 @@ std::optional<std::size_t> Healer::first_in_doubt(Call& call, const Loc& place,
     if (stat.is_dir() || group_.quorum().is_met(ChildSet::of(child)) ||
         !is_name_indexed(call, child, place).value_or(false))
       return std::nullopt;
-    for (const std::size_t other : having)
-      if (stat.nlink == 1 && found.seen[other]->stat.gfid != stat.gfid &&
-          anonymous_.has_name(call, other, group_.inodes().intern(stat)))
-        return std::nullopt;
+    for (const std::size_t other : having) {
+      if (stat.nlink != 1 || found.seen[other]->stat.gfid == stat.gfid) continue;
+      TRY(const bool is_named, anonymous_.has_name(call, other, group_.inodes().intern(stat)));
+      if (is_named) return std::nullopt;
+    }
   }
   reached("replicate heal: the first source's file stays after interrupted changes of a name");
   return having.front();

@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -27,6 +28,7 @@ struct Healer::EntryPlan {
   std::vector<std::size_t> order;  ///< The children whose names are crawled, sinks first.
   std::size_t newest = 0;          ///< The source with the latest mtime, and then ctime.
   bool is_full = true;
+  bool needs_recovery = false;           ///< See are_names_in_doubt().
   std::unordered_set<std::string> seen;  ///< In a full crawl, the names that are already healed.
 };
 
@@ -51,6 +53,7 @@ Result<Healed> Healer::heal_entries(const Call& caller, const InodePtr& director
   Result<Void> crawled = Void{};
   if (plan) {
     outcome = Healed::healed;
+    if (plan->needs_recovery) crawled = recover_directory(call, directory, present);
     for (std::size_t i = 0; i < plan->order.size() && crawled; ++i)
       crawled = crawl(call, directory, *plan, plan->order[i], outcome);
     if (crawled && outcome == Healed::healed && lock_all(lock, present, false)) {
@@ -90,6 +93,7 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   EntryPlan plan;
   plan.present = present;
   plan.before = found.witnesses;
+  plan.needs_recovery = are_names_in_doubt(found.seen, group_.arbiters());
   // Without a source, all names are kept. Otherwise blamed replicas have no say, even if the
   // directory is dirty; the other replicas are merged then.
   const bool merges = direction->sources.empty() || direction->sinks.empty() ||

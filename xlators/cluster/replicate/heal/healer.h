@@ -228,6 +228,11 @@ class Healer final : public HealWork {
   void clear_name_index(const Call& caller, const InodePtr& directory);
   void purge_name_index(Call& call, const InodePtr& directory, ChildSet present);
 
+  // name_recovery.cc
+  class Recovery;
+  Result<Void> recover_name(Call& call, const Loc& place, ChildSet present);
+  Result<Void> recover_directory(Call& call, const InodePtr& directory, ChildSet present);
+
   // paths.cc
   Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path,
                          const HealRequest& request);
@@ -239,33 +244,34 @@ class Healer final : public HealWork {
 
   // classic/in_doubt.cc
   static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
-  ChildSet carried_out_by_most(Call& call, const Inspection& found, const Inspection& directory,
-                               ChildSet sources);
-  ChildSet keep_directory(Call& call, const Inspection& found, const Inspection& directory,
-                          ChildSet authorities);
+  Result<ChildSet> carried_out_by_most(Call& call, const Inspection& found,
+                                       const Inspection& directory, ChildSet sources);
+  Result<ChildSet> keep_directory(Call& call, const Inspection& found, const Inspection& directory,
+                                  ChildSet authorities);
   ChildSet removed_deciding_replica(Call& call, const Inspection& found,
                                     const Inspection& directory, ChildSet sources);
   bool is_removed_by_most(const Inspection& copies, const Inspection& directory,
                           ChildSet having) const;
-  ChildSet with_changed_file(Call& call, const Inspection& found, const Inspection& directory,
-                             ChildSet authorities);
-  std::optional<std::size_t> with_renamed_file(Call& call, const Inspection& found,
-                                               const Inspection& directory, ChildSet sources,
-                                               ChildSet keepers);
+  Result<ChildSet> with_changed_file(Call& call, const Inspection& found,
+                                     const Inspection& directory, ChildSet authorities);
+  Result<std::optional<std::size_t>> with_renamed_file(Call& call, const Inspection& found,
+                                                       const Inspection& directory,
+                                                       ChildSet sources, ChildSet keepers);
   bool may_have_missed(std::size_t child, const Inspection& found, const Inspection& directory,
                        ChildSet having) const;
   bool is_file_of_arbiter_void(Call& call, const Inspection& found, const Inspection& directory,
                                ChildSet sources);
   ChildSet decisive(const Inspection& found, const Inspection& directory) const;
-  ChildSet first_present(Call& call, const Inspection& found, const Inspection& directory);
-  bool may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
-                          const Inspection& directory, ChildSet right);
+  Result<ChildSet> first_present(Call& call, const Inspection& found, const Inspection& directory);
+  Result<bool> may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
+                                  const Inspection& directory, ChildSet right);
   Result<bool> is_name_indexed(Call& call, std::size_t child, const Loc& place);
   std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
   ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
   std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
-  std::optional<std::size_t> first_in_doubt(Call& call, const Loc& place, const Inspection& found,
-                                            const Inspection& directory, ChildSet sources);
+  Result<std::optional<std::size_t>> first_in_doubt(Call& call, const Loc& place,
+                                                    const Inspection& found,
+                                                    const Inspection& directory, ChildSet sources);
 
   // name.cc
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
@@ -276,17 +282,23 @@ class Healer final : public HealWork {
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, const HealRequest& request,
                                   Awaited awaited);
+  struct Authorities;
+  Result<std::optional<Authorities>> find_authorities(Call& call, const Loc& place,
+                                                      const Inspection& found,
+                                                      const Inspection& directory, ChildSet sources,
+                                                      const HealRequest& request);
   Result<Healed> remove_unless_last(Call& call, const Loc& place, const Inspection& found,
                                     const Inspection& directory);
-  std::optional<std::size_t> decide_object(Call& call, const Loc& place, const Inspection& found,
-                                           const Inspection& directory, const Direction& direction,
-                                           ChildSet authorities, ChildSet rivals,
-                                           const HealRequest& request);
+  Result<std::optional<std::size_t>> decide_object(Call& call, const Loc& place,
+                                                   const Inspection& found,
+                                                   const Inspection& directory,
+                                                   const Direction& direction, ChildSet authorities,
+                                                   ChildSet rivals, const HealRequest& request);
   Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, std::size_t source,
                                   ChildSet without_gfid);
-  ChildSet with_unique_object(Call& call, const Loc& place, const Inspection& found,
-                              const Inspection& directory, ChildSet authorities);
+  Result<ChildSet> with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                                      const Inspection& directory, ChildSet authorities);
   Result<bool> undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
                                       const Inspection& directory);
   Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
@@ -303,15 +315,15 @@ class Healer final : public HealWork {
   Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
                          const HealRequest& request);
   Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  bool needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
-                          ChildSet authorities);
+  Result<bool> needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
+                                  ChildSet authorities);
   bool may_heal_degraded(const Inspection& found, ChildSet right) const;
   bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
                         ChildSet right);
-  std::optional<RenamedFile> find_renamed(Call& call, const Inspection& found, ChildSet losers,
-                                          ChildSet keepers);
-  bool must_wait(Call& call, const Inspection& found, const Inspection& directory, ChildSet keepers,
-                 Awaited awaited);
+  Result<std::optional<RenamedFile>> find_renamed(Call& call, const Inspection& found,
+                                                  ChildSet losers, ChildSet keepers);
+  Result<bool> must_wait(Call& call, const Inspection& found, const Inspection& directory,
+                         ChildSet keepers, Awaited awaited);
   std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
                                            const HealRequest& request) const;
   Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,

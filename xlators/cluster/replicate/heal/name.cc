@@ -7,6 +7,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -61,7 +62,13 @@ Result<Healed> Healer::lock_and_heal_name(const Call& caller, const Loc& place, 
   Call call = own_call(caller);
   BrickLock lock = BrickLock::make(group_, place.parent, Extent::of_names({place.name}), call);
   if (!lock_all(lock, present, false)) return Healed::incomplete;
-  const Inspection directory = look(call, Loc::of(place.parent), {}, present);
+  Inspection directory = look(call, Loc::of(place.parent), {}, present);
+  if (request.op == HealOp::none && are_names_in_doubt(directory.seen, group_.arbiters())) {
+    unlock_all(lock, present);
+    TRY_VOID(recover_name(call, place, present));
+    if (!lock_all(lock, present, false)) return Healed::incomplete;
+    directory = look(call, Loc::of(place.parent), {}, present);
+  }
   const Result<Healed> outcome = heal_locked_name(call, place, look_at_name(call, place, present),
                                                   directory, request, awaited);
   unlock_all(lock, present);
@@ -76,6 +83,51 @@ Healer::Inspection Healer::look_at_name(Call& call, const Loc& place, ChildSet p
   return look(call, place, xdata, present);
 }
 
+/// The children that decide a name.
+struct Healer::Authorities {
+  ChildSet children;
+  ChildSet rivals;    ///< Those of `children` that count only for their unique object.
+  ChildSet renamers;  ///< The sources whose interrupted rename can still win.
+};
+
+/// Returns the directory's `sources`, unless a rule for interrupted changes applies. Returns
+/// nothing if the name must wait for children that are down. Suspends.
+/// errors  a child's
+Result<std::optional<Healer::Authorities>> Healer::find_authorities(Call& call, const Loc& place,
+                                                                    const Inspection& found,
+                                                                    const Inspection& directory,
+                                                                    ChildSet sources,
+                                                                    const HealRequest& request) {
+  const ChildSet present = directory.present, having = succeeded(found.answers);
+  ChildSet authorities = sources.empty() ? present : sources, most, rivals, renamers;
+  if (request.op == HealOp::none) {
+    TRY(most, with_changed_file(call, found, directory, authorities));
+    if (most.empty()) renamers = sources;
+  }
+  if (most.empty()) {
+    TRY(most, carried_out_by_most(call, found, directory, authorities));
+  }
+  if (!most.empty()) authorities = most;
+  TRY(const ChildSet keepers, keep_directory(call, found, directory, authorities));
+  if (!keepers.empty()) {
+    if (!group_.quorum().may_heal(keepers)) return std::nullopt;
+    authorities = keepers;
+  }
+  const ChildSet removers = removed_deciding_replica(call, found, directory, sources);
+  if (!removers.empty()) authorities = removers;
+  if (is_file_of_arbiter_void(call, found, directory, sources)) authorities = present - having;
+  if (present != group_.all()) {
+    TRY(bool waits, needs_all_children(call, found, directory, authorities));
+    if (!waits && most.empty()) {
+      TRY(waits, may_be_carried_out(call, place, found, directory, authorities & having));
+    }
+    if (waits) return std::nullopt;
+  } else if (authorities == sources) {
+    TRY(rivals, with_unique_object(call, place, found, directory, authorities));
+  }
+  return Authorities{.children = authorities | rivals, .rivals = rivals, .renamers = renamers};
+}
+
 /// The caller has locked the name. The directory's sources are trusted: a name that none of them
 /// has is removed.
 /// errors  a child's
@@ -86,34 +138,14 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
   if (!direction) return Healed::incomplete;
   const ChildSet present = directory.present, having = succeeded(found.answers);
   TRY_VOID(check_name_known(group_, found.answers, present));
-  ChildSet authorities = direction->sources.empty() ? present : direction->sources;
-  const bool is_automatic = request.op == HealOp::none;
-  const ChildSet changed =
-      is_automatic ? with_changed_file(call, found, directory, authorities) : ChildSet();
-  const ChildSet most =
-      changed.empty() ? carried_out_by_most(call, found, directory, authorities) : changed;
-  if (!most.empty()) authorities = most;
-  if (const ChildSet keepers = keep_directory(call, found, directory, authorities);
-      !keepers.empty()) {
-    if (!group_.quorum().may_heal(keepers)) return Healed::incomplete;
-    authorities = keepers;
-  }
-  const ChildSet removers = removed_deciding_replica(call, found, directory, direction->sources);
-  if (!removers.empty()) authorities = removers;
-  const bool is_void = is_file_of_arbiter_void(call, found, directory, direction->sources);
-  if (is_void) authorities = present - having;
-  ChildSet rivals;
-  if (authorities == direction->sources && present == group_.all())
-    rivals = with_unique_object(call, place, found, directory, authorities);
-  authorities |= rivals;
-  if (present != group_.all()) {
-    if (needs_all_children(call, found, directory, authorities) ||
-        (most.empty() && may_be_carried_out(call, place, found, directory, authorities & having)))
-      return Healed::incomplete;
-    TRY_VOID(record_name(call, place, directory));
-  }
+  TRY(const auto chosen,
+      find_authorities(call, place, found, directory, direction->sources, request));
+  if (!chosen) return Healed::incomplete;
+  if (present != group_.all()) TRY_VOID(record_name(call, place, directory));
+  ChildSet authorities = chosen->children;
   if ((authorities & having).empty()) {
-    if (must_wait(call, found, directory, authorities, awaited)) return Healed::incomplete;
+    TRY(const bool waits, must_wait(call, found, directory, authorities, awaited));
+    if (waits) return Healed::incomplete;
     return having.empty() ? Healed::clean : remove_unless_last(call, place, found, directory);
   }
   // The remains of an interrupted creation are removed if another brick has a complete object.
@@ -138,17 +170,17 @@ Result<Healed> Healer::heal_locked_name(Call& call, const Loc& place, const Insp
                                                                 : Healed::split_brain;
   }
   authorities -= having - made;
-  const auto source =
-      decide_object(call, place, found, directory, *direction, authorities, rivals, request);
+  TRY(const auto source, decide_object(call, place, found, directory, *direction, authorities,
+                                       chosen->rivals, request));
   if (!source) {
     report_conflict(place, found, directory, "the bricks have different objects of this name");
     return Healed::split_brain;
   }
   const ChildSet keepers =
       found.with_gfid() - with_other_object(found.seen, found.with_gfid(), ChildSet::of(*source));
-  if (must_wait(call, found, directory, keepers, awaited)) return Healed::incomplete;
-  const ChildSet deciders = is_automatic && changed.empty() ? direction->sources : ChildSet();
-  const auto renamer = with_renamed_file(call, found, directory, deciders, keepers);
+  TRY(const bool waits, must_wait(call, found, directory, keepers, awaited));
+  if (waits) return Healed::incomplete;
+  TRY(const auto renamer, with_renamed_file(call, found, directory, chosen->renamers, keepers));
   return propagate_object(call, place, found, directory, renamer.value_or(*source), without_gfid);
 }
 
@@ -204,11 +236,9 @@ Result<Healed> Healer::remove_unless_last(Call& call, const Loc& place, const In
 
 /// A child that has the object to which the name must lead; nothing in a split brain. Each of
 /// `authorities` has an object with a gfid or lacks the name. Suspends.
-std::optional<std::size_t> Healer::decide_object(Call& call, const Loc& place,
-                                                 const Inspection& found,
-                                                 const Inspection& directory,
-                                                 const Direction& direction, ChildSet authorities,
-                                                 ChildSet rivals, const HealRequest& request) {
+Result<std::optional<std::size_t>> Healer::decide_object(
+    Call& call, const Loc& place, const Inspection& found, const Inspection& directory,
+    const Direction& direction, ChildSet authorities, ChildSet rivals, const HealRequest& request) {
   const ChildSet made = authorities & found.with_gfid();
   auto source = choose_object(found, made, request);
   if (!source && direction.has_witness(direction.sources))
@@ -282,8 +312,8 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
 /// Those outside `authorities` whose object must not be discarded, because no authority has it by
 /// any name and their blame does not show that it was removed.
 /// cost  0, or 3 round trips for each authority and such child. Suspends.
-ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
-                                    const Inspection& directory, ChildSet authorities) {
+Result<ChildSet> Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
+                                            const Inspection& directory, ChildSet authorities) {
   const ChildSet having = succeeded(found.answers);
   const ChildSet contesters = contesting(directory.witnesses, authorities);
   // A known split brain is not decided by the blame for other names.
@@ -296,12 +326,12 @@ ChildSet Healer::with_unique_object(Call& call, const Loc& place, const Inspecti
     if (!is_contesting && (!may_be_split || wholly_blamed.contains(child))) continue;
     const Iatt& stat = found.seen[child]->stat;
     bool is_accounted_for = false;
-    for (const std::size_t authority : authorities)
-      is_accounted_for =
-          is_accounted_for ||
-          (!is_contesting && is_name_indexed(call, authority, place).value_or(false)) ||
-          (!stat.gfid.is_null() &&
-           anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
+    for (const std::size_t authority : authorities) {
+      if (!is_accounted_for && !is_contesting)
+        is_accounted_for = is_name_indexed(call, authority, place).value_or(false);
+      if (is_accounted_for || stat.gfid.is_null()) continue;
+      TRY(is_accounted_for, anonymous_.has_name(call, authority, group_.inodes().intern(stat)));
+    }
     if (!is_accounted_for) unique.add(child);
   }
   return unique;
@@ -440,13 +470,14 @@ Result<Void> Healer::remove_other_type(Call& call, std::size_t child, const Loc&
 
 /// While children are down: whether the heal of the name could lose a file or its changelog.
 /// cost  that of has_lost_replica() and find_renamed(). Suspends.
-bool Healer::needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
-                                ChildSet authorities) {
+Result<bool> Healer::needs_all_children(Call& call, const Inspection& found,
+                                        const Inspection& directory, ChildSet authorities) {
   const ChildSet right = authorities & succeeded(found.answers);
   if (!may_heal_degraded(found, right)) return true;
   const ChildSet losers = with_other_object(found.seen, found.with_gfid() - authorities, right);
-  return has_lost_replica(call, found, directory, right) ||
-         find_renamed(call, found, losers, authorities);
+  if (has_lost_replica(call, found, directory, right)) return true;
+  TRY(const auto renamed, find_renamed(call, found, losers, authorities));
+  return renamed.has_value();
 }
 
 /// Whether the name can be healed while children are down. A name with different objects waits for
@@ -491,19 +522,21 @@ bool Healer::has_lost_replica(Call& call, const Inspection& found, const Inspect
 /// The loser must get that name first. Otherwise a failure could leave it without either name, and
 /// a later heal would take that for a removal.
 /// cost  0, or 7 round trips for each file that loses its name. Suspends.
-std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspection& found,
-                                                        ChildSet losers, ChildSet keepers) {
+Result<std::optional<Healer::RenamedFile>> Healer::find_renamed(Call& call, const Inspection& found,
+                                                                ChildSet losers, ChildSet keepers) {
   for (const std::size_t child : losers) {
     const InodePtr object = group_.inodes().intern(found.seen[child]->stat);
-    if (anonymous_.count_names(call, child, object).value_or(0) > 1) continue;
-    for (const std::size_t keeper : keepers)
-      if (anonymous_.has_name(call, keeper, object)) {
-        // A special file shares its gfid with its linkto file, and needs that one removed first.
-        const auto kept = group_.wind(keeper, call, Lookup{.loc = Loc::of(object)});
-        if (kept && kept->stat.type() != found.seen[child]->stat.type()) continue;
-        reached("replicate heal: a file keeps its last name until it has its new one");
-        return RenamedFile{.file = object, .keeper = keeper};
-      }
+    TRY(const std::size_t names, anonymous_.count_names(call, child, object));
+    if (names > 1) continue;
+    for (const std::size_t keeper : keepers) {
+      TRY(const bool is_named, anonymous_.has_name(call, keeper, object));
+      if (!is_named) continue;
+      // A special file shares its gfid with its linkto file, and needs that one removed first.
+      const auto kept = group_.wind(keeper, call, Lookup{.loc = Loc::of(object)});
+      if (kept && kept->stat.type() != found.seen[child]->stat.type()) continue;
+      reached("replicate heal: a file keeps its last name until it has its new one");
+      return RenamedFile{.file = object, .keeper = keeper};
+    }
   }
   return std::nullopt;
 }
@@ -513,19 +546,22 @@ std::optional<Healer::RenamedFile> Healer::find_renamed(Call& call, const Inspec
 /// it, unless an interrupted rename has left the other name on a minority, whose heal could undo
 /// it. A directory gets its other name by a rename.
 /// cost  as find_renamed(). Suspends.
-bool Healer::must_wait(Call& call, const Inspection& found, const Inspection& directory,
-                       ChildSet keepers, Awaited awaited) {
+Result<bool> Healer::must_wait(Call& call, const Inspection& found, const Inspection& directory,
+                               ChildSet keepers, Awaited awaited) {
   if (awaited == nullptr || directory.present != group_.all()) return false;
   ChildSet losers;
   for (const std::size_t child : found.with_gfid() - keepers)
     if (!found.seen[child]->stat.is_dir()) losers.add(child);
   const ChildSet exposed = readable_by_mistake(losers, directory.witnesses, ChangeType::entry);
-  *awaited = find_renamed(call, found, exposed, keepers);
+  TRY(*awaited, find_renamed(call, found, exposed, keepers));
   if (!*awaited && has_dirty(directory.witnesses, ChangeType::entry)) {
-    const std::optional<RenamedFile> renamed = find_renamed(call, found, losers - exposed, keepers);
+    TRY(const auto renamed, find_renamed(call, found, losers - exposed, keepers));
+    if (!renamed) return false;
     ChildSet named;
-    for (const std::size_t keeper : keepers)
-      if (renamed && anonymous_.has_name(call, keeper, renamed->file)) named.add(keeper);
+    for (const std::size_t keeper : keepers) {
+      TRY(const bool is_named, anonymous_.has_name(call, keeper, renamed->file));
+      if (is_named) named.add(keeper);
+    }
     if (named.size() * 2 <= group_.size()) *awaited = renamed;
   }
   if (!*awaited) return false;

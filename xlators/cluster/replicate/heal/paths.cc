@@ -40,7 +40,7 @@ Result<std::vector<std::string>> Healer::paths_on(const Call& caller, const Inod
 /// errors  a child's
 Result<Void> Healer::heal_names_of(const Call& caller, const RenamedFile& renamed) {
   const auto paths = paths_on(caller, renamed.file, renamed.keeper);
-  if (!paths && paths.error() == Errno::notconn) return std::unexpected(paths.error());
+  if (paths || paths.error() != Errno::opnotsupp) TRY_VOID(cluster::check_handle_was_read(paths));
   if (!paths || paths->front().empty()) return heal_names_in_dirty_directories(caller, renamed);
   for (const std::string& path : *paths) {
     const Result<bool> healed = heal_path(caller, renamed.keeper, path, {.is_prerequisite = true});
@@ -65,7 +65,10 @@ Result<Void> Healer::heal_names_in_dirty_directories(const Call& caller,
     if (!names) return std::unexpected(names.error());
     for (const std::string& name : *names) {
       reached("replicate heal: a renamed file's other name is found without back references");
-      TRY_VOID(heal_name(caller, directory, name, {.is_prerequisite = true}));
+      TRY(const Healed healed, heal_name(caller, directory, name, {.is_prerequisite = true}));
+      if (healed == Healed::incomplete)
+        return group_.raise(
+            Errno::io, fmt::format("{} must be healed first", describe(Loc::of(directory, name))));
     }
   }
   return Void{};
@@ -118,10 +121,14 @@ Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::stri
     if (at->is_root() && entry.starts_with(anonymous_prefix)) return group_.raise(Errno::noent);
     const Lookup look{.loc = Loc::of(at, entry)};
     const Answers<Lookup> answers = group_.wind_all(group_.up(), call, look);
-    if (!answers[having] || !*answers[having]) return group_.raise(Errno::noent);
+    if (!answers[having]) return group_.raise(Errno::notconn);
+    TRY_VOID(cluster::check_handle_was_read(*answers[having]));
+    if (!*answers[having]) return group_.raise(Errno::noent);
     // The name that a rename has left may have been given to another file.
     if (!without_object(answers).empty() || (request.is_prerequisite && path.empty())) {
       TRY(const Healed healed, heal_name(caller, at, entry, request));
+      if (healed == Healed::incomplete && request.is_prerequisite)
+        return group_.raise(Errno::io, fmt::format("{} must be healed first", describe(look.loc)));
       if (healed == Healed::incomplete && path.empty() && group_.up() != group_.all())
         return is_name_indexed(call, having, look.loc).value_or(true);
     }

@@ -5,7 +5,8 @@
 
 namespace ashlar::replicate {
 
-/// Heal does the actual comparison later, by checksums. cost  up to 4 round trips. Suspends.
+/// Heal does the actual comparison later, by checksums.
+/// cost  up to 4 round trips, and that of recover_directory(). Suspends.
 Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   Call call = own_call(caller);
   Lookup op{.loc = Loc::of(inode)};
@@ -34,6 +35,9 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   if (!lost.empty() && blame_for_new(group_, call, stat, having, lost) != having)
     return group_.raise(Errno::again, "a brick did not record the blame");
   replicas_.forget(*inode);
+  // Once the bricks are verified, nothing shows that their names differ because of a power loss.
+  if (stat.is_dir() && are_names_in_doubt(seen, group_.arbiters()))
+    return recover_directory(call, group_.inodes().intern(stat), group_.all());
   return Void{};
 }
 

@@ -30,3 +30,8 @@ test('incomplete-replica', executable('incomplete_replica_test', 'incomplete_rep
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('recent-changes', executable('recent_changes_test', '../common/recent_changes_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+name_recovery_test = executable('name_recovery_test', '../common/name_recovery_test.cc', '../common/heal_evidence_test.cc',
+  '../../../../sim/tree_image.cc',
+  override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep])
+test('name-recovery', name_recovery_test, args: ['--gtest_filter=-*.Every*'], timeout: 300)
+test('name-recovery-long', name_recovery_test, args: ['--gtest_filter=*.Every*'], suite: 'long', timeout: 3600)

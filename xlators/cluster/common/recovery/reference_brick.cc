@@ -1,0 +1,98 @@
+// Chooses the brick whose names the others get after a power loss. Sends no requests.
+#include <algorithm>
+#include <tuple>
+
+#include "xlators/cluster/common/recovery/name_recovery.h"
+
+namespace ashlar::cluster {
+namespace {
+
+/// Those of `bricks` on which the name leads to the same object as on `other`.
+ChildSet agreeing_with(const NameSurvey::Targets& targets, ChildSet bricks, std::size_t other) {
+  ChildSet agreeing;
+  for (const std::size_t brick : bricks)
+    if (targets[brick] == targets[other]) agreeing.add(brick);
+  return agreeing;
+}
+
+std::size_t most_names(const NameSurvey& survey, ChildSet bricks, const Gfid& object) {
+  std::size_t most = 0;
+  for (const std::size_t brick : bricks) most = std::max(most, survey.count_names(brick, object));
+  return most;
+}
+
+}  // namespace
+
+/// The bricks whose state contains every synced change: for each name, they are up to date for its
+/// directory, or agree with all bricks that are.
+///
+/// There may be none if a file has moved from a removed directory into a new one, and heal has
+/// created both on the other bricks. With `admits_unfilled`, such an empty directory counts as up
+/// to date, provided that no object loses a link by that.
+ChildSet NameRecovery::find_valid(const NameSurvey& survey, const Locks& locks,
+                                  bool admits_unfilled) const {
+  ChildSet valid = bricks_;
+  for (const auto& [name, targets] : survey.names) {
+    const ChildSet holders = survey.directories.at(name.directory);
+    // Heal may have removed the name of the directory on this brick.
+    for (const std::size_t brick : holders == bricks_ ? ChildSet() : holders)
+      if (!targets[brick].is_null() && survey.count_names(brick, name.directory) == 0)
+        valid.remove(brick);
+    // If a quorum lacks the directory, its own name shows which bricks are stale.
+    const auto lock = locks.find(name.directory);
+    if (lock == locks.end()) continue;
+    const ChildSet current = lock->second->current;
+    ChildSet right = current.empty() ? current : agreeing_with(targets, bricks_, current.front());
+    if (!right.contains(current)) right = current;
+    for (const std::size_t brick : lock->second->unfilled | (bricks_ - holders))
+      for (const std::size_t other : current)
+        if (admits_unfilled && targets[brick].is_null() && !targets[other].is_null() &&
+            survey.count_names(brick, targets[other]) >= survey.count_names(other, targets[other]))
+          right.add(brick);
+    valid &= right;
+  }
+  return valid;
+}
+
+/// Any valid brick would keep the guarantees, so the ranking only chooses the one that loses least.
+/// Returns nothing if each brick has missed a synced change.
+std::optional<std::size_t> NameRecovery::choose_reference(const NameSurvey& survey,
+                                                          const Locks& locks,
+                                                          const Assessment& assessment) const {
+  ChildSet valid = find_valid(survey, locks, false);
+  if (valid.empty()) valid = find_valid(survey, locks, true);
+  if (valid.empty()) return std::nullopt;
+  // The absent bricks may have the rest of a file that a verified brick has acknowledged.
+  if (bricks_ != group_.all() && !(valid - survey.unverified).empty()) valid -= survey.unverified;
+  const auto drawbacks = [&](std::size_t brick) {
+    std::size_t hidden = 0, lost = 0, dropped = 0, partial = 0, other_links = 0, names = 0;
+    for (const auto& [gfid, object] : survey.objects) {
+      const std::size_t count = survey.count_names(brick, gfid);
+      const bool is_named = count > 0 || object.holders.contains(brick);
+      const Remains remains = assessment.at(gfid);
+      hidden += object.hiding.contains(brick) && count < most_names(survey, valid, gfid);
+      lost += is_named && remains == Remains::lost;
+      dropped += !is_named && remains == Remains::whole;
+      partial += is_named && remains == Remains::partial;
+      other_links += object.holders.contains(valid) ? survey.count_other_links(brick, gfid) : 0;
+      names += count;
+    }
+    ChildSet alike = bricks_;
+    for (const auto& [name, targets] : survey.names) alike = agreeing_with(targets, alike, brick);
+    const bool keeps_nothing = names == 0 && other_links == 0;
+    return std::tuple(hidden,   // An interrupted heal has left an object without its name.
+                      lost,     // A name would lead to a file that cannot be read.
+                      dropped,  // A usable object would be deleted.
+                      // A link that was not found would not reach the other bricks.
+                      other_links, survey.unverified.contains(brick), keeps_nothing, partial,
+                      // Clients may have seen the state of a quorum. Without back references, it
+                      // can also be that of a rename of which heal has only added the new name.
+                      !(survey.has_back_references && is_quorum(alike)), names);
+  };
+  std::size_t best = valid.front();
+  for (const std::size_t brick : valid)
+    if (drawbacks(brick) < drawbacks(best)) best = brick;
+  return best;
+}
+
+}  // namespace ashlar::cluster
