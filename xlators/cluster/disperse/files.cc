@@ -9,6 +9,7 @@
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/lost_writes.h"
+#include "xlators/cluster/disperse/directory_state.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -58,6 +59,7 @@ Result<Open::Reply> Disperse::fop(Call& call, Open& op) {
   }
   const auto attempt = [&] { return open(opener, request, op.flags, request.flags); };
   TRY(Open::Reply reply, group_.retry_while_undecided(attempt));
+  if ((op.flags & O_ACCMODE) != O_RDONLY) settle_names_of(call, reply.fd->inode());
   if (op.flags & O_TRUNC) TRY_VOID(resize(call, reply.fd, 0));
   return reply;
 }
@@ -140,6 +142,7 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
 Result<Fsync::Reply> Disperse::fop(Call& call, Fsync& op) {
   if (!op.fd) return raise(Errno::badf);
   const FdPtr fd = op.fd;
+  settle_names_of(call, fd->inode());  // the descriptor can be older than the power loss
   Shield shield;
   TRY(HeldLockPtr acquired, locks_.acquire(fd->inode(), fd, call, false));
   return sync_and_unlock(call, op, std::move(acquired));
@@ -257,7 +260,14 @@ Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
 // --- Listing ------------------------------------------------------------------------------------
 
 Result<ChildSet> Disperse::good_listings(const Call& call, const InodePtr& directory) {
-  return good_children(call, directory);
+  TRY(const ChildSet members, good_children(call, directory));
+  const ChildSet current = members - good_bricks_.state(*directory).outdated;
+  if (current != members) heal_in_background(directory);
+  return current.empty() ? members : current;
+}
+
+bool Disperse::has_names_in_doubt(Inode& directory, ChildSet good) {
+  return are_names_in_doubt(group_, good) || !good_bricks_.state(directory).outdated.empty();
 }
 
 std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory) const {

@@ -28,6 +28,10 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   const Inspection found = inspect(call, inode);
   if ((found.having | found.lacking) != group_.all())
     return std::unexpected(group_.relevant_error(found.answers));
+  if (found.type == S_IFDIR) {
+    inode->set_type(found.type);
+    TRY_VOID(recover_directory(call, inode, found));
+  }
   // The heal of its directory decides whether such an object stays.
   if (!group_.is_enough(found.having)) return Void{};
   inode->set_type(found.type);
