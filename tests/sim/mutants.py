@@ -53,6 +53,8 @@ PROGRAMS = {
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
     "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
+    "name-recovery-tests": ("tests/unit/xlators/cluster/replicate/name_recovery_test",
+                            "--gtest_fail_fast --gtest_filter=-*.EveryCommit*"),
     "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
                       "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
