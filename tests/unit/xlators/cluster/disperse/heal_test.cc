@@ -181,8 +181,8 @@ TEST_F(HealTest, ANameTakesFewMessages) {
     EXPECT_EQ(seen_by(client, 0),
               "lookup inodelk opendir readdirp lookup xattrop lookup xattrop lookup");
     EXPECT_EQ(seen_by(client, away),
-              "ipc lookup inodelk opendir readdirp lookup lookup mknod lookup setattr xattrop "
-              "xattrop lookup");
+              "ipc lookup inodelk opendir readdirp lookup lookup mknod fsyncdir lookup setattr "
+              "xattrop xattrop lookup");
     graph->stop();
   }));
 }
