@@ -335,10 +335,18 @@ class OutageHistory {
     }
     work_for_a_while();
     Servers stopped = servers;
-    const std::uint64_t way = random_.below(3);
+    const std::uint64_t way = random_.below(4);
     if (way == 0) stopped = stop_volume();
     if (way == 1) rack_.stop_bricks(servers);
     if (way == 2) rack_.cut_power(servers);
+    if (way == 3) {
+      reached("a disk is reverted after a power loss of all servers");
+      stopped = rack_.running();
+      rack_.commit_journals(stopped);
+      cut_all_power();
+      tree_.lose_unsynced();
+      note_event("a power loss");
+    }
     rack_.revert(servers, snapshots);
     // A virtual machine boots, whereas a backup is restored into the mounted file system.
     const bool is_backup = random_.one_in(4);

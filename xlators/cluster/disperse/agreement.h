@@ -50,9 +50,8 @@ cluster::ChildSet agreeing(const Answers& answers, cluster::ChildSet children) {
 /// The largest subset of `voters` with the same owner, mode and xattrs. Readers and heal both
 /// choose with this function, so that heal keeps what a client has seen of an interrupted change.
 inline cluster::ChildSet with_prevailing_attributes(const cluster::Answers<Lookup>& answers,
-                                                    cluster::ChildSet voters,
-                                                    cluster::ChildSet unverified) {
-  if (!(voters - unverified).empty()) voters -= unverified;
+                                                    cluster::ChildSet voters, const Group& group) {
+  voters = group.most_trusted(voters);
   cluster::ChildSet best;
   while (voters.size() > best.size()) {
     cluster::ChildSet same;
@@ -74,7 +73,7 @@ inline ChildSet choose_by_attributes(Group& group, const Call& caller, const Ino
   const Answers<Lookup> answers =
       group.wind_all(children, own, Lookup{.loc = Loc::of(inode), .xdata = request_attributes()});
   if (succeeded(answers).empty()) return children;
-  return with_prevailing_attributes(answers, succeeded(answers), group.unverified());
+  return with_prevailing_attributes(answers, succeeded(answers), group);
 }
 
 }  // namespace ashlar::disperse

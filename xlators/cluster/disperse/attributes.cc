@@ -147,7 +147,7 @@ Result<typename F::Reply> Disperse::ask_one(Call& call, F& op) {
       left = choose_by_attributes(group_, call, inode, left);
     if (left.empty()) return std::unexpected(std::move(last));
     const std::size_t child =
-        group_.choose_one(hedges_.prefer_fast(group_.prefer_verified(left), 1), inode->gfid());
+        group_.choose_one(hedges_.prefer_fast(group_.most_trusted(left), 1), inode->gfid());
     Result<typename F::Reply> reply = group_.wind(child, call, op);
     // ACCESS denies with EACCES. EPERM means that this brick's fragment is immutable.
     const bool is_immutable = std::same_as<F, Access> && !reply && reply.error() == Errno::perm;

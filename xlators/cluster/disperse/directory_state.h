@@ -17,9 +17,11 @@ inline ChildSet unfilled_in(const HeldLock& held) {
   return found;
 }
 
-/// The members that may have missed synced changes of names, see `outdated_bit`.
-inline ChildSet outdated_in(const HeldLock& held) {
-  ChildSet found;
+/// The members that may have missed synced changes of names: they have `outdated_bit`, or have
+/// gone back in time.
+inline ChildSet outdated_in(const Group& group, const HeldLock& held) {
+  if (!held.inode()->is_dir()) return {};
+  ChildSet found = group.needed_although_reverted(held.members());
   for (const std::size_t child : held.members())
     if (held.xattrs_of(child).is_outdated()) found.add(child);
   return found;
@@ -33,7 +35,7 @@ inline bool are_names_in_doubt(const Group& group, ChildSet members) {
 
 /// Whether cluster::NameRecovery must decide the names on which the bricks differ.
 inline bool needs_name_recovery(const Group& group, const HeldLock& held) {
-  return are_names_in_doubt(group, held.members()) || !outdated_in(held).empty();
+  return are_names_in_doubt(group, held.members()) || !outdated_in(group, held).empty();
 }
 
 }  // namespace ashlar::disperse

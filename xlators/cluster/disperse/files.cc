@@ -271,7 +271,7 @@ bool Disperse::has_names_in_doubt(Inode& directory, ChildSet good) {
 }
 
 std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory) const {
-  if (!(up_to_date - group_.unverified()).empty()) up_to_date -= group_.unverified();
+  up_to_date = group_.most_trusted(up_to_date);
   up_to_date = hedges_.prefer_fast(up_to_date, 1);
   return up_to_date.contains(GfidHash()(directory.gfid()) % group_.size())
              ? GfidHash()(directory.gfid()) % group_.size()

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "protocol/disperse_keys.h"
+#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/coding/codec.h"
@@ -116,16 +117,35 @@ class Group : public ChildGroup {
 
   /// Bricks that may have lost recent changes, according to their last answers.
   ChildSet unverified() const { return unverified_; }
-  /// Updates unverified() from the answers to requests that had recovery_keys::request().
+  /// Those of unverified() that have gone back in time, and may lack synced changes too.
+  ChildSet reverted() const { return reverted_; }
+  /// Updates both from the answers to requests that had recovery_keys::request().
   template <class A>
   void record_unverified(const A& answers) {
-    for (const std::size_t child : succeeded(answers)) unverified_.remove(child);
-    for (const std::size_t child : succeeded(answers) | failed(answers))
-      if (recovery_keys::unverified_in(xdata_of(*answers[child]))) unverified_.add(child);
+    unverified_ -= succeeded(answers);
+    reverted_ -= succeeded(answers);
+    for (const std::size_t child : succeeded(answers) | failed(answers)) {
+      const auto since_s = recovery_keys::unverified_in(xdata_of(*answers[child]));
+      if (since_s) unverified_.add(child);
+      if (since_s == peer_counts::reverted_checkpoint_s) reverted_.add(child);
+    }
   }
-  /// The verified ones of `children` if these are enough, else all of them.
+  /// The verified ones of `children` if these are enough, else those that are not reverted if these
+  /// are enough, else all of them.
   ChildSet prefer_verified(ChildSet children) const {
-    return is_enough(children - unverified_) ? children - unverified_ : children;
+    for (const ChildSet worse : {unverified_, reverted_})
+      if (is_enough(children - worse)) return children - worse;
+    return children;
+  }
+  /// As prefer_verified(), for names and attributes, which one brick can provide.
+  ChildSet most_trusted(ChildSet children) const {
+    for (const ChildSet worse : {unverified_, reverted_})
+      if (!(children - worse).empty()) return children - worse;
+    return children;
+  }
+  /// The reverted ones of `members` if they are needed for a quorum, and others know better.
+  ChildSet needed_although_reverted(ChildSet members) const {
+    return (prefer_verified(members) & reverted_) - most_trusted(members);
   }
 
   /// Chooses `wanted` of `children`. Prefers verified bricks; unless read-policy is round-robin,
@@ -141,7 +161,7 @@ class Group : public ChildGroup {
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.
-  ChildSet atomic_writers_, unverified_;
+  ChildSet atomic_writers_, unverified_, reverted_;
   Sessions writer_sessions_{};
   ChildSet range_writers_;
   Sessions range_sessions_{};

@@ -28,7 +28,7 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
 
   /// A change of attributes may have reached only some of `up_to_date`.
   bool has_dirty_attributes = false;
-  ChildSet outdated;  ///< Those of `up_to_date` whose directory has `outdated_bit`.
+  ChildSet outdated;  ///< Those of `up_to_date` whose names do not count; see outdated_in().
   /// The group's generation in which Disperse::settle_names_of() has dealt with this object.
   std::optional<std::uint32_t> names_settled_in;
 

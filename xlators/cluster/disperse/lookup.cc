@@ -177,7 +177,7 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
     return {};
   }
   good_bricks_.learn(state, known.up_to_date, asked_at);
-  state.outdated = {};
+  state.outdated = inode.is_dir() ? group_.needed_although_reverted(known.up_to_date) : ChildSet();
   for (const std::size_t child : known.up_to_date)
     if (xattrs[child].is_outdated()) state.outdated.add(child);
   if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
@@ -233,7 +233,7 @@ Result<StatReply> Disperse::attributes_locked(const HeldLock& held, const FdPtr&
   Call own;
   Answers<Stat> answers(group_.size());
   ChildSet same;
-  ChildSet left = held.members();
+  ChildSet left = group_.most_trusted(held.members());
   if (good_bricks_.state(*held.inode()).has_dirty_attributes)
     left = choose_by_attributes(group_, own, held.inode(), left);
   while (!left.empty() && same.size() < group_.enough_to_agree()) {
@@ -458,7 +458,7 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
 /// Versions do not cover every difference: a brick may have lost a change, or an attribute may have
 /// been changed on the brick itself.
 ChildSet Disperse::with_common_attributes(const Answers<Lookup>& answers, ChildSet having) const {
-  if (!(having - group_.unverified()).empty()) having -= group_.unverified();
+  having = group_.most_trusted(having);
   return with_latest_times(answers, agreeing(answers, having));
 }
 
@@ -542,7 +542,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   if ((is_behind || is_divergent || is_outdated) && !call.is_internal()) heal_in_background(inode);
   ChildSet senders = best.empty() ? having : best;
   if (good_bricks_.state(*inode).has_dirty_attributes)
-    senders = with_prevailing_attributes(answers, senders, group_.unverified());
+    senders = with_prevailing_attributes(answers, senders, group_);
   senders = with_common_attributes(answers, senders);
   Lookup::Reply reply = **answers[group_.choose_one(senders, inode->gfid())];
   const std::uint32_t links = count_links(call, op.loc, answers, having);

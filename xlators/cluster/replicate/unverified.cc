@@ -16,18 +16,6 @@ ChildSet unverified_among(const ReplicaStates& seen) {
   return children;
 }
 
-/// The replicas on bricks that have gone back in time, provided that another brick has a replica
-/// with data that only they blame, if any does.
-ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type) {
-  ChildSet reverted;
-  for (const std::size_t child : answered(seen))
-    if (seen[child]->unverified_since == peer_counts::reverted_checkpoint_s) reverted.add(child);
-  if (reverted.empty()) return {};
-  Witnesses others = witnesses_of(seen);
-  for (const std::size_t child : reverted) others[child].reset();
-  return (present_in(others) - arbiters - accused(others, type)).empty() ? ChildSet() : reverted;
-}
-
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
   // A sync covers the attributes too, but a replica that misses it is blamed only for the content.
   const Witnesses witnesses = witnesses_of(seen);
@@ -116,6 +104,16 @@ MissingBlame find_missing_blame(const Group& group, const ReplicaStates& seen) {
 }  // namespace
 
 bool has_unverified(const ReplicaStates& seen) { return !unverified_among(seen).empty(); }
+
+ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type) {
+  ChildSet reverted;
+  for (const std::size_t child : answered(seen))
+    if (seen[child]->unverified_since == peer_counts::reverted_checkpoint_s) reverted.add(child);
+  if (reverted.empty()) return {};
+  Witnesses others = witnesses_of(seen);
+  for (const std::size_t child : reverted) others[child].reset();
+  return (present_in(others) - arbiters - accused(others, type)).empty() ? ChildSet() : reverted;
+}
 
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type) {

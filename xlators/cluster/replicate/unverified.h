@@ -29,6 +29,9 @@ struct Judgement {
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 
+/// The replicas on bricks that have gone back in time, provided that another brick has a replica
+/// with data that only they blame, if any does.
+ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type);
 /// Whether any of the bricks that answered is unverified.
 bool has_unverified(const ReplicaStates& seen);
 /// Whether all good replicas of a directory are unverified. cluster::NameRecovery must then decide

@@ -245,8 +245,7 @@ Result<Answers<Setattr>> Healer::repair_attributes(Call& call, const HeldLock& h
                                                    ChildSet filled) {
   const ChildSet having = succeeded(answers);
   const auto of = [&](std::size_t child) -> const Lookup::Reply& { return **answers[child]; };
-  const ChildSet right =
-      with_prevailing_attributes(answers, having & held.members(), group_.unverified());
+  const ChildSet right = with_prevailing_attributes(answers, having & held.members(), group_);
   if (right.empty()) return std::unexpected(group_.relevant_error(answers));
   Lookup::Reply source = of(with_latest_times(answers, right).front());
   // A brick never sets its ctime back, so all get the latest one.

@@ -50,7 +50,7 @@ class Healer::Recovery final : public cluster::NameRecovery {
       lock->release();
       return healer_.group_.raise(Errno::notconn);
     }
-    lock->unfilled = unfilled_in(held) | outdated_in(held);
+    lock->unfilled = unfilled_in(held) | outdated_in(healer_.group_, held);
     for (const std::size_t child : lock->locked - held.members())
       if (held.xattrs_of(child).version.is_zero()) lock->unfilled.add(child);
     lock->current = healer_.group_.prefer_verified(held.members()) - lock->unfilled;

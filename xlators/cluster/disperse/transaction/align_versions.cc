@@ -60,14 +60,16 @@ ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
             "the bricks that decide include one of every quorum");
   const auto version = [&](std::size_t child) { return seen_[child].version.*word; };
   if (const ChildSet alike = most_alike(known, version); group_.is_enough(alike)) return alike;
-  ChildSet candidates = known;
-  for (const std::size_t child : known) {
+  // A reverted brick may have left bricks behind that have long been healed.
+  const ChildSet judges = group_.reverted().contains(known) ? known : known - group_.reverted();
+  ChildSet candidates = judges;
+  for (const std::size_t child : judges) {
     const ChildSet behind = left_behind_by(**found[child]);
     for (const std::size_t other : behind.empty() ? known : behind& known)
       if (behind.empty() ? version(other) < version(child) : version(other) != version(child))
         candidates.remove(other);
   }
-  if (candidates.empty() && (answered_ | lacking_) == group_.all()) candidates = known;
+  if (candidates.empty() && (answered_ | lacking_) == group_.all()) candidates = judges;
   ChildSet newest;
   for (const std::size_t child : candidates) {
     if (!newest.empty() && version(child) > version(newest.front())) newest = {};
@@ -81,8 +83,7 @@ ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
 bool HeldLock::give_common_version(ChildSet bricks, const Answers<Lookup>& found, ChildSet sources,
                                    const Counters& common) {
   // A brick with other data has other times.
-  for (const ChildSet better : {bricks, group_.all() - group_.unverified()})
-    if (!(sources & better).empty()) sources &= better;
+  sources = group_.most_trusted((sources & bricks).empty() ? sources : sources & bricks);
   const Lookup::Reply& right = **found[sources.front()];
   ChildSet sinks;
   for (const std::size_t child : bricks)

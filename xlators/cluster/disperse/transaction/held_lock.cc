@@ -279,7 +279,8 @@ bool HeldLock::is_unacknowledged(ChildSet newest, const Replies& seen) const {
   // bricks stay unverified after a power loss, and later writes must still be recoverable.
   const bool follows_common_loss =
       group_.unverified().contains(newest) && fragments_[newest.front()].has_cached_writes();
-  for (const std::size_t child : (seen.last_targets[newest.front()] & intact) - newest)
+  for (const std::size_t child :
+       (seen.last_targets[newest.front()] & intact) - newest - group_.reverted())
     if (follows_common_loss || !fragments_[child].is_unverified) return true;
   return false;
 }

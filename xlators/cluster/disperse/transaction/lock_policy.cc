@@ -52,7 +52,7 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
       return std::unexpected(begun.error());
     }
     good_bricks_.learn(state, held->members(), asked_at);
-    state.outdated = outdated_in(*held);
+    state.outdated = outdated_in(group_, *held);
     state.has_dirty_attributes = false;
     for (const std::size_t child : held->members())
       state.has_dirty_attributes |= held->xattrs_of(child).dirty.metadata != 0;

@@ -92,7 +92,7 @@ bool HeldLock::has_failed_on_a_target(const Fragment& holder, const SyncPoint& p
 std::optional<SyncPoint> HeldLock::choose_rollback() const {
   const ChildSet known = answered_ - unknown();
   std::set<SyncPoint, std::greater<>> points;
-  ChildSet ahead = unknown() - without_earlier_state();
+  ChildSet ahead = (unknown() - without_earlier_state()) | (known & group_.reverted());
   for (const std::size_t child : known) {
     const Fragment& one = fragments_[child];
     for (const std::optional<SyncPoint>& point : {one.durable, one.base})

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/recovery/name_recovery.h"
 
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 
@@ -58,6 +59,8 @@ class Healer::Recovery final : public cluster::NameRecovery {
       return std::unexpected(most_relevant_error(held->directory.answers));
     }
     held->current = holders - accused(held->directory.witnesses, ChangeType::entry);
+    held->current -=
+        outranked_reverted(held->directory.seen, healer_.group_.arbiters(), ChangeType::entry);
     held->unfilled = self_accused(held->directory.witnesses, ChangeType::entry);
     return held;
   }

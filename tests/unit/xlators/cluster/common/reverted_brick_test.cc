@@ -172,6 +172,38 @@ TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
   });
 }
 
+TEST_F(RevertedBrickTest, ItsNamesAndAttributesYieldToASingleBrickThatHasLostPower) {
+  for (const SimGroup::Plan& plan : std::vector<SimGroup::Plan>{{}, {.redundancy = 1}})
+    with(plan, [&] {
+      SCOPED_TRACE(plan.redundancy);
+      GroupClient client(*mounted, 1);
+      make_directory(client, client.root(), "directory");
+      this_fiber::sleep_for(1min);
+      restart(0, [&] { back_up(0); });
+      change();
+      EXPECT_TRUE(client.send(Rmdir{.loc = Loc::of(client.root(), "directory")}));
+      EXPECT_TRUE(
+          client.send(Setattr{.loc = Loc::of(client.inode(client.lookup("moved").value().stat)),
+                              .stbuf = {.mode = 0600},
+                              .valid = setattr_valid::mode}));
+      this_fiber::sleep_for(1min);
+      for (std::size_t brick = 0; brick < 3; ++brick) group->cut_power(brick);
+      restore(0);
+      group->start(0);
+      for (const std::size_t brick : {1U, 2U}) {
+        group->start(brick);
+        settle();
+        for (const char* name : {"directory", "renamed", "removed"})
+          EXPECT_FALSE(client.lookup(name)) << name;
+        EXPECT_EQ(client.lookup("moved").value_or(Lookup::Reply{}).stat.mode & 0777, 0600U);
+        for (const char* name : {"rewritten", "created"})
+          EXPECT_EQ(client.content(name).value_or("new"), "new") << name;
+        run_daemon();
+      }
+      expect_changes();
+    });
+}
+
 TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothing) {
   for (const SimGroup::Plan& plan :
        std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}})
