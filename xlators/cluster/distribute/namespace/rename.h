@@ -51,6 +51,7 @@ class RenameFops : NameComponent {
   Result<Rename::Reply> rename_directory(Call& call, const Rename& op, const Place& target,
                                          Attempt& attempt);
   Result<std::optional<DirectoryView>> locked_directory(Call& call, const Loc& loc, Child home);
+  bool sync_renamed_copies(const Call& call, const Loc& name, const std::vector<Child>& moved);
   Result<Rename::Reply> rename_copies(const Rename& op, NamespaceLock& lock,
                                       const DirectoryView& source,
                                       const std::optional<DirectoryView>& victim,

@@ -16,6 +16,7 @@
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
@@ -25,7 +26,7 @@
 namespace ashlar::distribute {
 
 /// target  what the new name led to before it was locked
-/// errors  notconn: a subvolume is down · notempty. cost  about 11 round trips
+/// errors  notconn: a subvolume is down · notempty. cost  about 12 round trips
 Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
                                                    const Place& target, Attempt& attempt) {
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
@@ -71,7 +72,9 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
   // The replaced directory gets its ranges and its MDS back, which only this client knows.
   const bool is_settled =
       reply || recovery_.rename_back(lock.call, record, moved, moved, victim, victim_xattrs);
-  if (is_settled && recovery_.erase(lock.call, record, inode, all_)) attempt.unfinished.reset();
+  if (is_settled && sync_renamed_copies(lock.call, new_name, moved) &&
+      recovery_.erase(lock.call, record, inode, all_))
+    attempt.unfinished.reset();
   if (!is_settled && victim)
     return raise(Errno::notconn, "the rename could not be undone, and may still be completed");
   // The new parent may not exist on all subvolumes yet.
@@ -83,6 +86,21 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
        {&reply->preoldparent, &reply->postoldparent, &reply->prenewparent, &reply->postnewparent})
     normalise(*parent);
   return reply;
+}
+
+/// Each subvolume has journals of its own. Unless the renames are durable before the record goes, a
+/// power loss can leave the directory under both names, with nothing that connects them.
+/// Suspends; cost 1 round trip
+bool RenameFops::sync_renamed_copies(const Call& call, const Loc& name,
+                                     const std::vector<Child>& moved) {
+  if (all_.size() == 1) return true;
+  const auto sync = [&](Child child) { return durability_.commit_names(call, name.parent, child); };
+  for (const Result<Void>& synced : parallel(moved, sync)) {
+    if (synced) continue;
+    log_.warning("cannot sync the rename to {}: {}", describe(name), describe(synced.error()));
+    return false;
+  }
+  return true;
 }
 
 /// The directory under a locked name that hashes to `home`; empty if the name is free.

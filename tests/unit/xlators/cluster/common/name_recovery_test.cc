@@ -1,4 +1,6 @@
 // Names after a power loss of all bricks: a rename has happened or not, and synced names stay.
+#include "protocol/recovery/peer_counts.h"
+#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/cluster/common/lost_journals.h"
 
 namespace ashlar {
@@ -187,6 +189,18 @@ TEST_F(NameRecoveryTest, AStaleDirectoryIsNotHealedUntilItsNamesAreSynced) {
     const Getxattr heal{.loc = Loc::of(user.client.root()), .name_ = "trusted.ec.heal"};
     EXPECT_EQ(user.client.send(heal).value().dict.get_text(heal.name_), "Good: 011, Bad: 100");
   }));
+}
+
+TEST_F(NameRecoveryTest, ARevertedBrickDoesNotUndoARename) {
+  with_script({"disperse3"}, {"put x", "mv x y"}, [](SimGroup& group, LostJournals& disks) {
+    disks.cut_power({0, 1, 1}, {2});
+    ScriptedClient user(group);
+    SimGroup::gate(*user.graph, 0).on_reply = [](Dict& xdata) {
+      if (recovery_keys::unverified_in(xdata))
+        xdata.set_int(recovery_keys::unverified_since, peer_counts::reverted_checkpoint_s);
+    };
+    EXPECT_EQ(user.client.list(user.client.root()), std::vector<std::string>{"y"});
+  });
 }
 
 TEST_F(NameRecoveryTest, EveryCommitOnReplica3) { try_all_commits("replica3"); }
