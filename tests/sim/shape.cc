@@ -42,8 +42,6 @@ struct Feature {
 bool can_delegate(const Shape& shape) { return !shape.is_striped; }
 bool has_outages(const Shape& shape) { return shape.guarantee == Guarantee::outages; }
 bool can_have_outages(const Shape& shape) { return shape.replica > 2 && !shape.has_classes; }
-/// An arbiter and one unverified brick serve nothing (docs/reference/durability.md).
-bool can_lose_servers(const Shape& shape) { return has_outages(shape) && !shape.has_arbiter; }
 bool uses_model(const Shape& shape) {
   return shape.guarantee != Guarantee::durability && !has_outages(shape);
 }
@@ -97,8 +95,8 @@ constexpr std::array features = {
               return shape.has_redundancy() && !shape.has_thin_arbiter && !has_outages(shape);
             }},
     Feature{"defaults", &Shape::has_default_options, 0},
-    Feature{"away", &Shape::has_absences, 60, can_lose_servers},
-    Feature{"host", &Shape::has_shared_hosts, 40, can_lose_servers},
+    Feature{"away", &Shape::has_absences, 60, has_outages},
+    Feature{"host", &Shape::has_shared_hosts, 40, has_outages},
     Feature{"again", &Shape::interrupts_recovery, 40, has_outages},
     Feature{"clocks", &Shape::has_wrong_clocks, 30, has_outages},
     Feature{"revert", &Shape::has_reverts, 30, has_outages},

@@ -49,16 +49,21 @@ cluster::ChildSet agreeing(const Answers& answers, cluster::ChildSet children) {
 
 /// The largest subset of `voters` with the same owner, mode and xattrs. Readers and heal both
 /// choose with this function, so that heal keeps what a client has seen of an interrupted change.
+/// Unverified bricks can have lost power at different times, so a tie between them goes to the one
+/// that has seen the latest change.
 inline cluster::ChildSet with_prevailing_attributes(const cluster::Answers<Lookup>& answers,
                                                     cluster::ChildSet voters, const Group& group) {
   voters = group.most_trusted(voters);
+  const ChildSet latest =
+      group.unverified().contains(voters) ? with_latest_times(answers, voters) : voters;
+  const auto rank = [&](ChildSet some) { return std::pair(some.size(), !(some & latest).empty()); };
   cluster::ChildSet best;
-  while (voters.size() > best.size()) {
+  while (!voters.empty()) {
     cluster::ChildSet same;
     for (const std::size_t other : voters)
       if (cluster::have_same_attributes(**answers[voters.front()], **answers[other]))
         same.add(other);
-    if (same.size() > best.size()) best = same;
+    if (rank(same) > rank(best)) best = same;
     voters -= same;
   }
   return best;

@@ -133,7 +133,9 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
   }
   // Once a second brick has lost power, only synced changes are promised, and the rival has them.
   // Otherwise the choice between two unverified replicas would itself make the object wait.
-  if (rivals.size() == 1 && unverified_among(seen).size() == 1) {
+  const bool is_reverted =
+      seen[rivals.front()]->unverified_since == peer_counts::reverted_checkpoint_s;
+  if (rivals.size() == 1 && (unverified_among(seen).size() == 1 || is_reverted)) {
     const ChildSet down = seen[rivals.front()]->down - arbiters;
     if (!(down - accused(witnesses_of(seen), type)).empty())
       return {.distrusted = candidates, .must_wait = true};

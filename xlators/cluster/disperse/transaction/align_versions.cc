@@ -14,11 +14,12 @@
 namespace ashlar::disperse {
 namespace {
 
-/// The bricks that had no part in this brick's last change of the metadata version; empty if that
-/// is unknown. Every other brick was up to date then, and so has whatever was synced.
-ChildSet left_behind_by(const Lookup::Reply& reply) {
-  const std::string_view bytes = reply.xdata.get_bytes(keys::left_behind_xattr).value_or("");
-  return ChildSet::from_bits(static_cast<std::uint32_t>(from_big_endian(bytes)));
+/// The bricks that had no part in this brick's last change of the metadata version, if it has
+/// recorded them. Every other brick was up to date then, and so has whatever was synced.
+std::optional<ChildSet> left_behind_by(const Lookup::Reply& reply) {
+  const std::optional<std::string_view> bytes = reply.xdata.get_bytes(keys::left_behind_xattr);
+  if (!bytes) return std::nullopt;
+  return ChildSet::from_bits(static_cast<std::uint32_t>(from_big_endian(*bytes)));
 }
 
 Lookup lookup_for_alignment(const InodePtr& inode) {
@@ -64,9 +65,9 @@ ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
   const ChildSet judges = group_.reverted().contains(known) ? known : known - group_.reverted();
   ChildSet candidates = judges;
   for (const std::size_t child : judges) {
-    const ChildSet behind = left_behind_by(**found[child]);
-    for (const std::size_t other : behind.empty() ? known : behind& known)
-      if (behind.empty() ? version(other) < version(child) : version(other) != version(child))
+    const std::optional<ChildSet> behind = left_behind_by(**found[child]);
+    for (const std::size_t other : behind.value_or(known) & known)
+      if (behind ? version(other) != version(child) : version(other) < version(child))
         candidates.remove(other);
   }
   if (candidates.empty() && (answered_ | lacking_) == group_.all()) candidates = judges;
@@ -136,12 +137,16 @@ ChildSet HeldLock::with_empty_directory() const {
 ChildSet HeldLock::with_synced_entries(const Answers<Lookup>& found, ChildSet newest,
                                        std::uint64_t Counters::* word) const {
   const ChildSet known = answered_ - unknown();
-  ChildSet behind;
-  for (const std::size_t child : newest) behind |= left_behind_by(**found[child]);
-  if (!behind.empty()) {
-    if (known - behind != newest)
+  std::optional<ChildSet> behind;
+  for (const std::size_t child : newest)
+    if (const auto recorded = left_behind_by(**found[child]))
+      behind = behind.value_or(ChildSet()) | *recorded;
+  if (behind) {
+    // This includes a target that has lost the whole directory.
+    const ChildSet targets = succeeded(found) - *behind;
+    if (targets != newest)
       reached("disperse: bricks that have lost only unsynced names are up to date");
-    return (known - behind) | newest;
+    return targets | newest;
   }
   // Without that record, the bricks with higher versions must be too few to have been a quorum.
   ChildSet current = newest;

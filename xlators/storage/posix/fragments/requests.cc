@@ -18,23 +18,26 @@ constexpr const char* left_behind_name = disperse_keys::left_behind_xattr.text.d
 
 /// A full disk must not keep the version from rising. Without the xattr, recovery assumes that the
 /// change has left behind every brick with a lower version.
-Result<Void> store_left_behind(const Node& node, std::uint64_t bricks) {
-  if (bricks != 0 && node.set_xattr(left_behind_name, to_big_endian(bricks, 4), 0) == Errno::ok)
+Result<Void> store_left_behind(const Node& node, std::optional<std::uint64_t> bricks) {
+  if (bricks && node.set_xattr(left_behind_name, to_big_endian(*bricks, 4), 0) == Errno::ok)
     return Void{};
   const Errno removed = node.remove_xattr(left_behind_name);
   if (removed != Errno::ok && removed != Errno::nodata) return fail(removed);
   return Void{};
 }
 
-Result<Void> prepare_version_change(const Brick& brick, const Target& target, std::string_view step,
+Result<Void> prepare_version_change(const Brick& brick, const Target& target, const Dict& counters,
                                     const Dict& xdata) {
+  const std::string_view step = counters.get_bytes(disperse_keys::version).value_or("");
   const std::uint64_t targets = targets_in(xdata);
   const std::optional<std::uint64_t> left_behind = left_behind_in(xdata);
   if ((targets == 0 && !left_behind) || step.size() != sizeof(ChangeRecord::Version)) return Void{};
   if (from_big_endian(step.substr(0, 8)) != 0 && S_ISREG(target.before().st_mode))
     TRY_VOID(mark_checkpointed_state(brick, target.gfid(), target.node()));
+  // An object that never becomes dirty is spared the xattr, which would not fit in its inode.
+  const bool is_recorded = left_behind != 0 || counters.contains(disperse_keys::dirty);
   if (from_big_endian(step.substr(8)) != 0)
-    TRY_VOID(store_left_behind(target.node(), left_behind.value_or(0)));
+    TRY_VOID(store_left_behind(target.node(), is_recorded ? left_behind : std::nullopt));
   if (targets != 0) record_version_change(brick, target.gfid(), target.node(), step, targets);
   return Void{};
 }
@@ -80,10 +83,10 @@ Result<Void> describe_fragment(const Brick& brick, const Target& target, const D
 
 Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Dict& counters,
                               const Dict& xdata) {
-  if (const auto step = counters.get_bytes(disperse_keys::version)) {
-    TRY_VOID(prepare_version_change(brick, target, *step, xdata));
+  if (counters.contains(disperse_keys::version)) {
+    TRY_VOID(prepare_version_change(brick, target, counters, xdata));
   } else if (const auto bricks = left_behind_in(xdata); bricks && !has_sync_request(xdata)) {
-    TRY_VOID(*bricks == 0 ? store_left_behind(target.node(), 0)
+    TRY_VOID(*bricks == 0 ? store_left_behind(target.node(), std::nullopt)
                           : add_left_behind(target.node(), *bricks));
     remove_change_record(brick, target.gfid());
   }

@@ -188,6 +188,44 @@ TEST_F(AbsentBrickTest, ABrickThatHasLostOrMissedAttributesGetsThemFromOneOther)
     }));
 }
 
+/// Brick 0 loses a change that a checkpoint then covers on the others.
+TEST_F(AbsentBrickTest, ABrickThatLostPowerEarlierDoesNotWinATieOfAttributes) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    settle();
+    std::string times(128, '\0');
+    times.resize(
+        ::lgetxattr(scene.path(0).c_str(), "trusted.glusterfs.mdata", times.data(), times.size()));
+    ASSERT_TRUE(change_mode(scene, 0600));
+    scene.stop_client();
+    group.cut_power(0);
+    ASSERT_EQ(::chmod(scene.path(0).c_str(), 0644), 0);
+    Image{.xattrs = {{"trusted.glusterfs.mdata", times}}}.restore_xattrs(scene.path(0));
+    this_fiber::sleep_for(70s);
+    scene.cut_power_of_all();
+    Image{.xattrs = {{"user.interrupted", "1"}}}.restore_xattrs(scene.path(1));
+    group.start_all();
+    verify_and_heal(group);
+    EXPECT_EQ(mode_on(scene, 0), 0600U);
+  }));
+}
+
+TEST_F(AbsentBrickTest, EachSubvolumeSyncsARenamedDirectoryBeforeItsRecordGoes) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 6, .redundancy = 1, .subvolumes = 2}, [](SimGroup& group) {
+    Scene scene(group);
+    Rename rename{.from = Loc::of(scene.client.root(), "old"),
+                  .to = Loc::of(scene.client.root(), "new")};
+    rename.from.inode = make_directory(scene.client, scene.client.root(), "old");
+    ASSERT_TRUE(scene.client.send(rename));
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      const std::vector<std::string>& seen = SimGroup::gate(*scene.graph, brick).seen;
+      const auto synced =
+          std::find(std::ranges::find(seen, Rename::name), seen.end(), Fsyncdir::name);
+      EXPECT_TRUE(std::find(synced, seen.end(), Removexattr::name) != seen.end()) << brick;
+    }
+  }));
+}
+
 /// Only brick 0 keeps many unsynced steps of the version, and is away during the next change.
 TEST_F(AbsentBrickTest, TheHighestVersionDoesNotOverrideALaterSyncedChange) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
