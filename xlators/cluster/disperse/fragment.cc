@@ -12,14 +12,14 @@ std::uint64_t number_in(const Dict& xdata, KeyName key) {
   return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
 }
 
-/// A brick of release 0.4.0 or earlier counts no epochs, and reports only times.
+/// A brick of release 0.4.0 or earlier counts no epochs, and reports only times. These cannot show
+/// that no checkpoint has covered the writes, so they never count as fresh.
 WriteState write_state_on_older_brick(const SyncMark& mark, const Dict& xdata) {
-  constexpr std::uint64_t fresh_s = 30, written_back_s = 300;
+  constexpr std::uint64_t written_back_s = 300;
   const auto since_s = recovery_keys::unverified_in(xdata);
   if (since_s && mark.token != number_in(xdata, recovery_keys::token))
     return write_state_by_times(mark, {.since_s = static_cast<std::uint64_t>(*since_s)});
   const std::uint64_t now_s = number_in(xdata, disperse_keys::brick_time);
-  if (!since_s && now_s < mark.first_write_s + fresh_s) return WriteState::fresh;
   return !since_s && now_s >= mark.last_write_s + written_back_s ? WriteState::checkpointed
                                                                  : WriteState::cached;
 }

@@ -80,7 +80,7 @@ ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
 }
 
 /// Gives `bricks` the newest attributes, and then the version `common`. They become dirty, so that
-/// heal examines the object. cost  1 to 4 round trips. Suspends.
+/// heal examines the object. cost  2 to 5 round trips. Suspends.
 bool HeldLock::give_common_version(ChildSet bricks, const Answers<Lookup>& found, ChildSet sources,
                                    const Counters& common) {
   // A brick with other data has other times.
@@ -94,10 +94,9 @@ bool HeldLock::give_common_version(ChildSet bricks, const Answers<Lookup>& found
     if (!cluster::have_same_attributes(right, there) || !have_same_status(right, there))
       TRY_VOID(cluster::copy_all_attributes(group_, lock_.call, lock_.inode, right, sink, there));
     const Counters step = common.minus(seen_[sink].version);
+    add_dirty(ChildSet::of(sink), {.data = is_dir() && step.data != 0 ? 1U : 0U, .metadata = 1});
     Dict counters;
     counters.set_bytes(keys::version, encode(step));
-    counters.set_bytes(
-        keys::dirty, encode(Counters{.data = is_dir() && step.data != 0 ? 1U : 0U, .metadata = 1}));
     return cluster::update_counters(group_, sink, lock_, counters,
                                     leaving_behind(group_.all() - bricks - sources), false);
   };

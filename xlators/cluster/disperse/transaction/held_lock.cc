@@ -494,6 +494,15 @@ Result<Void> HeldLock::confirm(ChildSet done, ChangeType type) {
   return Void{};
 }
 
+/// Lists the object for heal. This is a request of its own, because it needs free space and a
+/// repair should not. cost  1 round trip. Suspends.
+void HeldLock::add_dirty(ChildSet children, const Counters& dirty) {
+  Dict counters;
+  counters.set_bytes(keys::dirty, encode(dirty));
+  // A brick that fails here repeats the request, or is down, which leads to heal too.
+  (void)xattrop(children, counters, late_mark::request());
+}
+
 void HeldLock::leave_in_doubt(ChangeType type) {
   is_in_doubt_ = true;
   close();
@@ -502,10 +511,7 @@ void HeldLock::leave_in_doubt(ChangeType type) {
   const Counters dirty{.data = dirty_added_.data == 0 ? wanted.data : 0,
                        .metadata = dirty_added_.metadata == 0 ? wanted.metadata : 0};
   if (dirty.is_zero()) return;
-  Dict counters;
-  counters.set_bytes(keys::dirty, encode(dirty));
-  // A brick that fails here repeats the request, or is down, which leads to heal too.
-  (void)xattrop(members(), counters, late_mark::request());
+  add_dirty(members(), dirty);
   dirty_added_.data += dirty.data;
   dirty_added_.metadata += dirty.metadata;
 }

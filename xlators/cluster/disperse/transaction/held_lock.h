@@ -217,6 +217,7 @@ class HeldLock : public SharedLock {
   bool is_dir() const { return lock_.inode->is_dir(); }
   Answers<Xattrop> xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,
                            bool is_last = false);
+  void add_dirty(ChildSet children, const Counters& dirty);
   Dict query_counters(const Counters& dirty) const;
   Result<Void> look(const Counters& dirty, Answers<Xattrop> answers);
   Replies read_answers(const Answers<Xattrop>& answers);

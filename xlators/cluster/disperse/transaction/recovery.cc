@@ -124,7 +124,7 @@ std::optional<SyncPoint> HeldLock::choose_rollback() const {
   return std::nullopt;
 }
 
-/// cost  1 round trip, in which each brick syncs four times. Suspends.
+/// cost  as reset_fragments(), in which each brick syncs four times. Suspends.
 bool HeldLock::roll_back(ChildSet lacking) {
   if (lock_.inode->type() != S_IFREG) return false;
   if (group_.is_being_removed(lacking & witnesses_, answered_, seen_)) return false;
@@ -186,17 +186,17 @@ bool HeldLock::accept_fragments(ChildSet lacking) {
 }
 
 /// Makes the bricks bring their fragments into the state `target`, durably and under a new version.
-/// cost  1 or 2 round trips. Suspends.
+/// cost  2 or 3 round trips. Suspends.
 void HeldLock::reset_fragments(ChildSet children, const SyncPoint& target) {
   // Heal will rebuild the other fragments without the lost writes, which must not cancel the errors
   // for their writers. Bricks of earlier releases refuse the request, and cancel no error.
   (void)group_.wind_all(answered_ - children, lock_.call,
                         lost_writes::make_final(lock_.inode->gfid()));
+  add_dirty(children, {.data = 1, .metadata = 0});
   Dict xdata;
   xdata.set_bytes(keys::roll_back, target.encode());
   xdata.set_uint(keys::new_version, highest_data_version() + group_.random_step());
-  group_.log_disk_errors("the rollback", lock_.inode->gfid(),
-                         request(children, xdata, {.data = 1}));
+  group_.log_disk_errors("the rollback", lock_.inode->gfid(), request(children, xdata));
 }
 
 }  // namespace ashlar::disperse

@@ -2,7 +2,6 @@
 #include <fcntl.h>
 
 #include "core/reached.h"
-#include "protocol/brick/late_mark.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
 #include "protocol/disperse/left_behind.h"
@@ -196,7 +195,7 @@ Result<bool> HeldLock::exclude_unsynced_attributes() {
             failed_with(answers, Errno::nospc) | failed_with(answers, Errno::dquot);
         !full.empty()) {
       reached("disperse: a full brick takes part in a sync while another brick is down");
-      (void)xattrop(full, counters, late_mark::request());  // they repeat it when they have room
+      add_dirty(full, {.data = 0, .metadata = 1});
       dirty_added_.metadata = 1;
     }
     if (!succeeded(answers).empty()) dirty_added_.metadata = 1;
