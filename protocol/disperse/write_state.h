@@ -66,7 +66,8 @@ namespace disperse_keys {
 /// The value of `atomic_writes` in the request of a client that reads `write_state`. Other clients
 /// get a sync mark with times that lead them to the same conclusion.
 inline constexpr std::int64_t reads_write_state = 2;
-/// In the reply, beside `sync_mark`: the WriteState.
+/// In the reply, beside `sync_mark`: the WriteState. The reply to an atomic write has it too,
+/// unless it is `fresh`.
 inline constexpr KeyName write_state{"ashlar.write-state"};
 /// In the reply, with the value 1: the brick may have lost even changes that it had synced.
 inline constexpr KeyName unknown_losses{"ashlar.unknown-losses"};

@@ -53,6 +53,7 @@ class OutageHistory {
     if (shape_.has_wrong_clocks) events.push_back(&OutageHistory::reboot_rack);
     if (shape_.has_killed_bricks) events.push_back(&OutageHistory::kill_bricks);
     if (shape_.has_small_appends) events.insert(events.end(), 2, &OutageHistory::lose_appends);
+    if (shape_.has_small_appends) events.push_back(&OutageHistory::interrupt_appends);
     // A brick that is not healed counts as failed, so the other events need a healthy volume.
     if (is_healed_) {
       if (shape_.has_absences) events.insert(events.end(), 2, &OutageHistory::lose_servers);
@@ -192,6 +193,36 @@ class OutageHistory {
     user_.append_more();
     this_fiber::sleep_for(draw_time(12));
     cut_all_power();
+    restore_power(servers, left_off);
+  }
+
+  /// The writer keeps its lock across a checkpoint, and the power fails during its next write.
+  void interrupt_appends() {
+    const Servers servers = rack_.running(), left_off = servers_to_leave_off();
+    await_checkpoints();
+    const Nanos next_checkpoint = cluster_.file_system(*servers.begin()).synced_at() + 1min;
+    this_fiber::sleep_for(std::max<Nanos>(next_checkpoint - cluster_.lane().now() - 300ms, 0s));
+    user_.act(Mix::copies, false);
+    rack_.commit_journals(servers);
+    bool is_due = false;
+    Condition changed;
+    const auto wake = [&] {
+      is_due = true;
+      changed.notify_all();
+    };
+    Nursery application;
+    application.spawn([&] {
+      user_.append_twice([&] {
+        this_fiber::sleep_for(600ms);
+        reached("a writer keeps its lock across a checkpoint");
+        wake();
+      });
+      wake();
+    });
+    changed.wait_until([&] { return is_due; });
+    this_fiber::sleep_for(draw_time(0));
+    cut_all_power();
+    application.join();
     restore_power(servers, left_off);
   }
 

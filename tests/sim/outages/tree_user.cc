@@ -59,6 +59,12 @@ void TreeUser::append_more() {
   run(&TreeUser::append_to_last);
 }
 
+void TreeUser::append_twice(const std::function<void()>& between) {
+  after_first_write_ = between;
+  append_more();
+  after_first_write_ = {};
+}
+
 void TreeUser::sync_files() {
   syncs_ = true;
   run(&TreeUser::sync_each_file);
@@ -290,7 +296,8 @@ Result<Void> TreeUser::write(const FdPtr& fd, std::size_t begin, std::size_t cou
   file.write(false, begin, end, number);
   for (std::size_t record = begin; record < end;) {
     const std::size_t offset = record * PromisedObject::record_bytes;
-    const std::size_t stop = random_.one_in(3) ? record + 1 + random_.below(end - record) : end;
+    std::size_t stop = random_.one_in(3) ? record + 1 + random_.below(end - record) : end;
+    if (after_first_write_) stop = record + 1;
     std::string data;
     while (record < stop) data += PromisedObject::record_data(number, record++);
     const Write op{.fd = fd, .offset = offset, .data = Payload(IoBuf::copy_of(data))};
@@ -298,6 +305,7 @@ Result<Void> TreeUser::write(const FdPtr& fd, std::size_t begin, std::size_t cou
         traced(fmt::format("write {} bytes at {} as write {}", data.size(), offset, number),
                session_->send(op)));
     if (reply.written != data.size()) return fail(Errno::io, "sim", "the write was short");
+    if (after_first_write_) std::exchange(after_first_write_, {})();
   }
   if (syncs_) {
     TRY_VOID(traced("fsync the file", session_->send(Fsync{.fd = fd})));

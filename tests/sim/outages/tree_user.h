@@ -25,6 +25,8 @@ class TreeUser {
   void act(Mix mix, bool syncs);
   /// Appends a few records to the file of the last operation, without a sync.
   void append_more();
+  /// Does so with two writes on one descriptor, and calls `between` after the first.
+  void append_twice(const std::function<void()>& between);
   /// Syncs every file, without a change.
   void sync_files();
   /// See inspect_tree().
@@ -82,6 +84,7 @@ class TreeUser {
   RandomStream random_{0};
   Session* session_ = nullptr;
   bool syncs_ = true;
+  std::function<void()> after_first_write_;
   bool has_outdated_path_ = false;
   std::string last_call_;
 };

@@ -26,6 +26,14 @@ ChildSet with_torn_fragment(const Answers<Write>& answers) {
   return children;
 }
 
+/// The bricks on which a checkpoint has begun since the first write after the base.
+ChildSet with_older_writes(const Answers<Write>& answers) {
+  ChildSet children;
+  for (const std::size_t child : succeeded(answers))
+    if ((*answers[child])->xdata.contains(keys::write_state)) children.add(child);
+  return children;
+}
+
 }  // namespace
 
 // --- Reading ------------------------------------------------------------------------------------
@@ -242,6 +250,10 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
     if (Result<Void> kept = held.keep_last_change(); !kept) reply = std::unexpected(kept.error());
   if (is_atomic) one_step.unlock();
   if (!reply) held.exclude_torn(with_torn_fragment(answers), reply.error());
+  if (reply && size > 0 && with_older_writes(answers).contains(members)) {
+    reached("disperse: a file is synced so that no rollback goes back beyond a checkpoint");
+    (void)held.sync_internally();  // the write stands, and the next fsync reports a disk error
+  }
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);
   group_.missed_changes(*held.inode())->add(group_.all() - held.members());
   if (reply)

@@ -191,7 +191,7 @@ ssize_t repeat_append(const Brick& brick, const Target& target, const Write& op,
 
 /// Serves an atomic write of cluster/disperse. The caller holds the object's update lock.
 Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
-                            const VersionedWrite& wanted, bool is_direct) {
+                            const VersionedWrite& wanted, bool is_direct, Dict& reply) {
   const auto write = [&](std::uint64_t offset, const Payload& data) {
     const Payload source = is_direct ? Payload(aligned_copy(data)) : data;
     std::vector<iovec> parts;
@@ -201,11 +201,15 @@ Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
   };
   std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
   ++sequence;
-  Result<Void> done = write_versioned(brick, target.gfid(), target.node(), target.before(), wanted,
-                                      write_ranges::of(op), op.data, write);
+  const Result<WriteState> done =
+      write_versioned(brick, target.gfid(), target.node(), target.before(), wanted,
+                      write_ranges::of(op), op.data, write);
   ++sequence;
   target.object().xattr_changes.record_change();
-  return done;
+  if (!done) return std::unexpected(done.error());
+  if (*done != WriteState::fresh)
+    reply.set_uint(disperse_keys::write_state, std::to_underlying(*done));
+  return Void{};
 }
 
 /// The end of the last range that the write changes.
@@ -295,7 +299,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     const bool grows = end > reply.prestat.size || (open_flags & O_APPEND) != 0;
     announce_write(target, settings, call, grows);
     if (counted) {
-      TRY_VOID(write_fragment(*brick_, target, op, *counted, is_direct));
+      TRY_VOID(write_fragment(*brick_, target, op, *counted, is_direct, reply.xdata));
       reply.written = static_cast<std::uint32_t>(op.data.size());
     } else {
       const ssize_t put = put_data();

@@ -42,13 +42,13 @@ bool is_out_of_space(const Result<Void>& outcome) {
   return !outcome && (outcome.error() == Errno::nospc || outcome.error() == Errno::dquot);
 }
 
-/// Stores `mark` with the current epoch, before the data changes.
+/// Stamps `mark` with the current epoch and stores it, before the data changes.
 ///
 /// A mark that a checkpoint has covered vouches for all bytes of the fragment, and replaced bytes
 /// can reach the disk before the journal does. The new stamp must therefore be durable first. A
 /// first write need not wait, because it replaces only bytes of the base, which the undo log saves.
 Result<Void> store_stamped_mark(const Brick& brick, const Node& file, const SyncMark& old,
-                                SyncMark mark, bool is_first_write) {
+                                SyncMark& mark, bool is_first_write) {
   const auto known = brick.fragment_epochs().get();
   if (!known->is_stored)
     return brick.fail(
@@ -139,9 +139,9 @@ UnsyncedWrite UnsyncedWrite::of(const Dict& xdata) {
           .left_behind = left_behind_in(xdata)};
 }
 
-Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
-                                    const UnsyncedWrite& write,
-                                    std::span<const write_ranges::Range> ranges) {
+Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
+                                          const UnsyncedWrite& write,
+                                          std::span<const write_ranges::Range> ranges) {
   TRY(const std::optional<SyncMark> stored, read_sync_mark(file));
   const SyncMark old = stored.value_or(SyncMark{});
   // Only the writes after a base count. A file that is emptied, or being healed, has none.
@@ -151,13 +151,14 @@ Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const 
   mark.synced.reset();
   mark.left_behind = write.left_behind;
   TRY_VOID(store_stamped_mark(brick, file, old, mark, is_first));
-  if (!write.base) return Void{};
-  return brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first);
+  if (write.base)
+    TRY_VOID(brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first));
+  return write_state(mark, brick.fragment_epochs().get()->epochs);
 }
 
 Result<Void> renew_stamp(const Brick& brick, const Node& file) {
-  TRY(const std::optional<SyncMark> mark, read_sync_mark(file));
-  return mark ? store_stamped_mark(brick, file, *mark, *mark, false) : Void{};
+  TRY(std::optional<SyncMark> mark, read_sync_mark(file));
+  return mark ? store_stamped_mark(brick, file, SyncMark(*mark), *mark, false) : Void{};
 }
 
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks) {

@@ -8,6 +8,7 @@
 
 #include "core/dict.h"
 #include "protocol/disperse/write_ranges.h"
+#include "protocol/disperse/write_state.h"
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend/backend.h"
 
@@ -28,13 +29,13 @@ std::optional<std::uint64_t> left_behind_in(const Dict& xdata);
 Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 
 /// Before a write: marks the fragment as unsynced, and saves the synced bytes that will be
-/// replaced.
+/// replaced. Returns the state of all writes since the base.
 /// cost  1 syscall, and 2 for the first write; 1 commit of the journal if the unsynced writes began
 ///       in an earlier epoch; see also UndoLogs::save
 /// errors  nospc: the brick cannot write its recovery record · those of the file system
-Result<Void> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
-                                    const UnsyncedWrite& write,
-                                    std::span<const write_ranges::Range> ranges);
+Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
+                                          const UnsyncedWrite& write,
+                                          std::span<const write_ranges::Range> ranges);
 /// Before the rollback of such a write, which changes the data too. cost and errors  as above
 Result<Void> renew_stamp(const Brick& brick, const Node& file);
 /// Records that these bricks have missed the last write, unless a sync has followed it.

@@ -148,13 +148,13 @@ std::optional<VersionedWrite> VersionedWrite::of(const Dict& xdata) {
                         .unsynced = UnsyncedWrite::of(xdata)};
 }
 
-Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
-                             const struct stat& st, const VersionedWrite& wanted,
-                             std::span<const write_ranges::Range> ranges, const Payload& data,
-                             const RangeWriter& write) {
+Result<WriteState> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
+                                   const struct stat& st, const VersionedWrite& wanted,
+                                   std::span<const write_ranges::Range> ranges, const Payload& data,
+                                   const RangeWriter& write) {
   TRY(const Version version, read_version(file));
   TRY(const std::uint64_t size, read_size(file));
-  TRY_VOID(prepare_unsynced_write(brick, gfid, file, wanted.unsynced, ranges));
+  TRY(const WriteState state, prepare_unsynced_write(brick, gfid, file, wanted.unsynced, ranges));
   ChangeRecord record{.before = version,
                       .size_before = size,
                       .size_after = wanted.size,
@@ -172,7 +172,7 @@ Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& f
   const bool has_new_version = outcome == Errno::ok;
   if (outcome == Errno::ok && record.size_before != record.size_after)
     outcome = file.set_xattr(size_xattr, to_big_endian(record.size_after), 0);
-  if (outcome == Errno::ok) return Void{};
+  if (outcome == Errno::ok) return state;
   // The version comes first, so that the next start finishes this if the brick is killed now.
   const Errno counted =
       has_new_version ? file.set_xattr(version_xattr, text_of(record.before), 0) : Errno::ok;

@@ -31,14 +31,14 @@ using RangeWriter = std::function<ssize_t(std::uint64_t offset, const Payload& d
 /// Saves the old bytes, calls `write` for each of `ranges` with its part of `data`, advances the
 /// version and sets the size. `file` is open for reading and writing, and `st` has its attributes
 /// before the write. On failure it restores the old bytes. If that fails too, it marks the fragment
-/// as failed, and the error has write_ranges::not_restored.
+/// as failed, and the error has write_ranges::not_restored. Returns as prepare_unsynced_write.
 /// cost  4 syscalls beyond the writes (version and size, read and written), 1 more for each range
 ///       that replaces data, and those of ChangeRecords::write and prepare_unsynced_write
 /// errors  those of the writes; nospc after a short write
-Result<Void> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
-                             const struct stat& st, const VersionedWrite& wanted,
-                             std::span<const write_ranges::Range> ranges, const Payload& data,
-                             const RangeWriter& write);
+Result<WriteState> write_versioned(const Brick& brick, const Gfid& gfid, const Node& file,
+                                   const struct stat& st, const VersionedWrite& wanted,
+                                   std::span<const write_ranges::Range> ranges, const Payload& data,
+                                   const RangeWriter& write);
 
 /// The value of disperse_keys::last_targets that a request with this xdata leaves; 0 for none.
 std::uint64_t targets_in(const Dict& xdata);

@@ -137,6 +137,20 @@ TEST_F(WriteEpochsTest, AnAppendAfterACheckpointIsRolledBackOnlyToThatCheckpoint
   }));
 }
 
+TEST_F(WriteEpochsTest, AWriterThatKeepsItsLockLosesNothingFromBeforeACheckpoint) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"eager-lock-timeout", "60"}});
+    this_fiber::sleep_for(48s);
+    scene.content = scene.write(9216, 300);
+    this_fiber::sleep_for(15s);
+    scene.write(9516, 300);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    group.start_all();
+    EXPECT_TRUE(read_anew(group).value_or("").starts_with(scene.content));
+  }));
+}
+
 /// Release 0.4.0 has left the bricks unverified since the time 2000, with the token 7.
 TEST_F(WriteEpochsTest, MarksWithTimesKeepTheirMeaningThroughALaterPowerLoss) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
