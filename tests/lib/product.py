@@ -46,7 +46,7 @@ class Product:
             return "/sbin/" + name
         raise FileNotFoundError(
             f"{self.name} has no program {name} below {self.installed()}; "
-            + ("build and install it there" if self.image else "run tools/install-deps --tests")
+            + ("build and install it there" if self.image else "run tools/install-deps --deep")
         )
 
     def environment(self):

@@ -15,9 +15,9 @@ from lib.pairs.run import run_row
 from lib.pairs.table import QUICK_ROW, Row, largest_sets
 from lib.pool import connected
 from lib.shell import wait_for
-from upgrade.previous import previous_release, previous_version, try_newer_command
+from upgrade.previous import has_older_pool_version, previous_release, previous_version, try_newer_command
 
-NEW_FEATURES = {"secured", "handles"}  # No earlier release can switch them on.
+NEW_FEATURES = {"secured", "handles"}  # No release before 0.4.0 can switch them on.
 
 
 class RollingUpgrade(Event):
@@ -39,7 +39,8 @@ class RollingUpgrade(Event):
 
     def halfway(self, site):
         self._upgrade(site, site.nodes[1])
-        assert try_newer_command(site.nodes[0], site.volume.name).returncode != 0
+        result = try_newer_command(site.nodes[0], site.volume.name)
+        assert (result.returncode != 0) == has_older_pool_version(), result
 
     def after_changes(self, site):
         self._upgrade(site, site.nodes[2])

@@ -5,7 +5,7 @@ from lib.pool import PoolVolume, connected, kill_host, probe
 from lib.receiver import Receiver
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_pool_version, previous_release, try_newer_command
+from upgrade.previous import has_older_pool_version, previous_pool_version, previous_release, try_newer_command
 
 
 def check_refusal_of_version_2(old, new, spare, receiver):
@@ -29,7 +29,11 @@ def test_new_settings_are_refused_and_old_commands_work(box):
     wait_for("the pool", lambda: all(connected(node) == 2 for node in nodes))
     volume = PoolVolume.across([new, old, other], "replica", "3")
     spare = f"{new.address}:{box.new_store(kind='dir')}/spare"
-    assert "until all nodes are upgraded" in try_newer_command(new, "vol").stderr
+    result = try_newer_command(new, "vol")
+    if has_older_pool_version():
+        assert "until all nodes are upgraded" in result.stderr, result
+    else:
+        assert result.returncode == 0, result
     with Receiver(*nodes) as receiver:
         if previous_pool_version() == 1:
             check_refusal_of_version_2(old, new, spare, receiver)

@@ -5,6 +5,8 @@ import os
 from lib import product
 from lib.case import Inapplicable, Skipped
 
+CURRENT_POOL_VERSION = 6
+
 
 def previous_release():
     image = os.environ.get("ASHLAR_PREVIOUS_IMAGE")
@@ -17,9 +19,11 @@ def previous_pool_version():
     """The releases with the pool versions 1 and 2 are both called 0.1.0, but only the second has webhooks.
 
     Release 0.2.0 has the pool version 4, and is the first with the S3 gateway. Release 0.3.0 has the version 5,
-    and is the first with thin arbiters.
+    and is the first with thin arbiters. Release 0.4.0 has the version 6, and is the first with name records.
     """
     installed = previous_release().installed()
+    if any(installed.glob("lib/**/features/name-records.so")):
+        return 6
     if any(installed.glob("lib/**/features/thin-arbiter.so")):
         return 5
     if any(installed.glob("lib/**/protocol/s3.so")):
@@ -28,7 +32,12 @@ def previous_pool_version():
 
 
 def previous_version():
-    return {5: "0.3.0", 4: "0.2.0"}.get(previous_pool_version(), "0.1.0")
+    return {6: "0.4.0", 5: "0.3.0", 4: "0.2.0"}.get(previous_pool_version(), "0.1.0")
+
+
+def has_older_pool_version():
+    """Only then does a mixed pool refuse commands, and an upgraded pool refuse a node of the previous release."""
+    return previous_pool_version() < CURRENT_POOL_VERSION
 
 
 def only_before_0_2(feature):
@@ -42,6 +51,11 @@ def only_from_0_3():
         raise Inapplicable("this test prepares its state with the options and files of release 0.3.0")
 
 
+def only_from_0_4():
+    if previous_pool_version() < 6:
+        raise Inapplicable("releases before 0.4.0 can return garbage after all bricks have lost power")
+
+
 def try_rename(node):
     """Renames a node to the short form of its address, which leads to it too."""
     listed = node.gluster("pool", "list").stdout.splitlines()[1:]
@@ -52,10 +66,10 @@ def try_rename(node):
 
 
 def try_newer_command(node, volume_name):
-    """Runs a command that needs the pool version after that of the previous release."""
+    """Runs a command that needs the pool version after that of the previous release, or else the current one."""
     if previous_pool_version() == 1:
         return node.gluster("volume", "reset", volume_name, "storage.linux-aio", check=False)
-    if previous_pool_version() == 5:
+    if previous_pool_version() >= 5:
         return try_rename(node)
     if previous_pool_version() == 4:
         stored = node.gluster("volume", "set", volume_name, "user.owner", "anna", check=False)

@@ -10,7 +10,8 @@ from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_pool_version, previous_release, previous_version, try_newer_command
+from upgrade.previous import (has_older_pool_version, previous_pool_version, previous_release, previous_version,
+                              try_newer_command)
 
 
 def make_volumes(nodes):
@@ -71,7 +72,10 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
         for one in nodes:
             one.gluster("volume", "set", "copies", f"user.from-{one.name}", node.name)
         wait_for("one configuration", lambda: len({definitions(one) for one in nodes}) == 1)
-        if node is not nodes[-1]:
+        if not has_older_pool_version():
+            accepted = try_newer_command(node, "copies")
+            assert accepted.returncode == 0, accepted
+        elif node is not nodes[-1]:
             refused = try_newer_command(node, "copies")
             assert refused.returncode != 0 and nodes[-1].address in refused.stderr, refused
             assert "older release" in node.gluster("doctor", check=False).stdout
@@ -88,8 +92,11 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
 
     latecomer = box.node(previous)
     token = latecomer.gluster("peer", "accept").stdout.split()[-1]
-    refused = nodes[0].gluster("peer", "probe", latecomer.address, "token", token, check=False)
-    assert refused.returncode != 0 and "older release" in refused.stderr, refused
+    probed = nodes[0].gluster("peer", "probe", latecomer.address, "token", token, check=False)
+    if has_older_pool_version():
+        assert probed.returncode != 0 and "older release" in probed.stderr, probed
+    else:
+        assert probed.returncode == 0, probed
     # The pool remembers the version of a node that is down.
     power_off([nodes[2]])
     wait_for("the newer command", lambda: try_newer_command(nodes[0], "copies").returncode == 0, poll_s=0.5)

@@ -10,7 +10,7 @@ from lib.case import timeout
 from lib.disks import DiskVolume
 from lib.pool import connected, probe
 from lib.shell import wait_for
-from upgrade.previous import only_from_0_3, previous_release
+from upgrade.previous import only_from_0_3, previous_pool_version, previous_release
 
 OPTIONS = (("disperse.eager-lock-timeout", "60"), ("performance.write-behind", "off"), ("cluster.brick-restart", "off"))
 SYNCED = random.Random(1).randbytes(200_000)
@@ -98,7 +98,8 @@ def test_bricks_are_upgraded_go_back_and_are_upgraded_again_after_power_losses(b
     volume = previous_volume(box)
     for number, release in enumerate((box.ours, previous_release(), box.ours)):
         with unsynced_overwrite(volume, f"file{number}"):
-            assert not any((brick / SLOTS).exists() for brick in volume.bricks)
+            # Bricks use slots only if every node of the pool can read them.
+            assert {(brick / SLOTS).exists() for brick in volume.bricks} == {previous_pool_version() >= 6}
             volume.lose_power(0, 1, 2)
         install(volume, release)
         check_file(volume, f"file{number}", SYNCED)

@@ -19,14 +19,18 @@ from lib.rename_link import OPTIONS
 from lib.rolling import SteadyClient, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import only_from_0_3, previous_release
+from upgrade.previous import only_from_0_3, previous_pool_version, previous_release
 
 PROGRAMS = 12
 CACHE_S = 1.1
 
 
+def had_atomic_renames():
+    return previous_pool_version() >= 6
+
+
 class ClassicProgram(Program):
-    """An interrupted rename of an earlier release can leave both names, and only heal makes its outcome final."""
+    """An interrupted rename before release 0.4.0 can leave both names, and only heal makes its outcome final."""
 
     def observe(self, mount, is_acknowledged):
         self.is_acknowledged = is_acknowledged
@@ -85,7 +89,7 @@ class Upgrade:
 
     def upgrade_node(self, node, old, new):
         self.volume.wait_for_bricks(old.mount, self.brick_count)
-        interrupted = self.new_programs(ClassicProgram, old.mount, PROGRAMS)
+        interrupted = self.new_programs(Program if had_atomic_renames() else ClassicProgram, old.mount, PROGRAMS)
         missed = self.new_programs(Program, old.mount, 4)
         self.command("heal", "disable")
         self.interrupt(interrupted, old, new)
@@ -106,7 +110,10 @@ class Upgrade:
         following = self.nodes[(self.nodes.index(node) + 1) % 3]
         wait_until_ok(node, following)
         for one in interrupted:
-            one.observe_after_heal(new.mount)
+            if had_atomic_renames():
+                assert one.read(new.mount) == one.files, (one.read(new.mount), one.files)
+            else:
+                one.observe_after_heal(new.mount)
         wait_until_ok(node, following)
 
     def why_not_atomic(self):
@@ -145,6 +152,9 @@ def run_upgrade(box, form, options=()):
             load = [SteadyClient(client.node, pool.nodes, pool.volume, pause_s=0.3) for client in (old, new)]
             for node in pool.nodes:
                 pool.upgrade_node(node, old, new)
+                if had_atomic_renames():
+                    assert not pool.why_not_atomic()
+                    continue
                 cause = "runs GlusterFS or a release" if node is pool.nodes[-1] else "runs a release"
                 assert cause in pool.why_not_atomic()
             pool.check_files(old.mount)
