@@ -146,11 +146,11 @@ def the_index_finds_the_lost_changes(box, form, file_system, options=()):
     trees.assert_same(tree_of(model), fresh_tree(volume))
 
 
-def write_back(path):
+def write_back(path, offset=0):
     """Writes the file's dirty pages, as the kernel does after a while. This does not commit the journal."""
-    wait_write_and_wait, whole_file = 7, (ctypes.c_int64(0), ctypes.c_int64(0))
+    wait_write_and_wait, to_the_end = 7, (ctypes.c_int64(offset), ctypes.c_int64(0))
     with open(path, "rb") as file:
-        assert ctypes.CDLL(None).sync_file_range(file.fileno(), *whole_file, wait_write_and_wait) == 0
+        assert ctypes.CDLL(None).sync_file_range(file.fileno(), *to_the_end, wait_write_and_wait) == 0
 
 
 def test_replicas_agree_after_data_has_overtaken_the_journal(box):
