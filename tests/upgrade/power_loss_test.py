@@ -209,6 +209,15 @@ def a_power_loss_with_a_dead_disk(rack: Rack) -> None:
     rack.stop_bricks(signal.SIGTERM)
 
 
+def two_power_losses_with_a_dead_disk(rack: Rack) -> None:
+    """The marks of the later files have the token of the first loss, which must not vouch for them."""
+    rack.lose_power()
+    rack.running.pop()
+    rack.start_bricks()
+    rack.write_files("degraded")
+    rack.lose_power()
+
+
 def add_upgrade_test(event: Callable[[Rack], None], form: str, file_system: str) -> None:
     @timeout(300)
     def test(box: Sandbox) -> None:
@@ -233,6 +242,7 @@ add_upgrade_test(a_power_loss, "disperse", "btrfs")
 add_upgrade_test(a_power_loss_of_one_brick, "disperse", "ext4")
 add_upgrade_test(a_power_loss_with_a_dead_disk, "disperse", "xfs")
 add_upgrade_test(a_power_loss_with_a_dead_disk, "disperse6", "ext4")
+add_upgrade_test(two_power_losses_with_a_dead_disk, "disperse", "xfs")
 
 
 def check_mixed_releases(box: Sandbox, servers: Product, client: Product) -> None:
