@@ -58,6 +58,8 @@ class OutageHistory {
     if (is_healed_) {
       if (shape_.has_absences) events.insert(events.end(), 2, &OutageHistory::lose_servers);
       if (shape_.has_shared_hosts) events.insert(events.end(), 2, &OutageHistory::lose_host);
+      if (shape_.has_shared_hosts && shape_.is_dispersed())
+        events.push_back(&OutageHistory::alternate_servers);
       if (shape_.has_reverts) events.insert(events.end(), 2, &OutageHistory::revert_servers);
       if (shape_.has_full_disks) events.push_back(&OutageHistory::run_on_full_disks);
       if (shape_.has_full_disks && shape_.is_dispersed())
@@ -170,6 +172,10 @@ class OutageHistory {
       interrupt_work([&] { cut_all_power(); });
     } else {
       work(10, [&] {
+        if (cluster_.volume().bricks().size() > shape_.replica && random_.one_in(2)) {
+          reached("sets commit their journals at different times");
+          return rack_.commit_journals_of_a_set();
+        }
         if (random_.one_in(2)) return;
         reached("disks commit their journals at different times");
         rack_.commit_journals(any_servers());
@@ -351,6 +357,39 @@ class OutageHistory {
     away_ = servers;
     note_event("the death of a client's host");
     rack_.start_clients();
+  }
+
+  /// A client dies in a write that some servers miss, and another one reads the file without them.
+  /// What it has seen must stay, although they return when others are away.
+  void alternate_servers() {
+    const Servers first = draw_servers(redundancy());
+    const std::shared_ptr<Process> client = cluster_.client(user_.client);
+    cluster_.before_change = [&](Process& process, std::size_t brick, std::string_view fop) {
+      if (&process != client.get() || fop != Write::name || !first.contains(brick % shape_.replica))
+        return;
+      const Shield shield;
+      while (!process.is_killed) this_fiber::sleep_for(1ms);
+    };
+    Nursery application;
+    application.spawn([&] { user_.act(Mix::copies, false); });
+    this_fiber::sleep_for(200ms);
+    cluster_.before_change = {};
+    rack_.kill_processes();
+    application.join();
+    rack_.stop_bricks(first);
+    note_event("an interrupted write");
+    rack_.start_clients();
+    this_fiber::sleep_for(reconnect_time);
+    user_.inspect(true);
+    const Servers second = draw_servers(redundancy());
+    rack_.stop_bricks(second);
+    rack_.start_bricks(first);
+    reached("servers that have missed a write return while others are away");
+    note_event("an exchange of servers");
+    this_fiber::sleep_for(reconnect_time);
+    user_.browse();
+    rack_.start_bricks(second);
+    heal();
   }
 
   void revert_servers() {

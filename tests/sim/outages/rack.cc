@@ -45,6 +45,14 @@ void Rack::commit_journals(const Servers& servers) {
   });
 }
 
+void Rack::commit_journals_of_a_set() {
+  const std::size_t width = cluster_.shape().replica;
+  const std::size_t set = random_.below(cluster_.volume().bricks().size() / width);
+  on_bricks(running(), fmt::format("commit the journals of set {}", set), [&](std::size_t brick) {
+    if (brick / width == set) cluster_.file_system(brick).expect_power_loss(0);
+  });
+}
+
 void Rack::cut_power(const Servers& servers) {
   on_bricks(servers, "lose power", [&](std::size_t brick) { cluster_.cut_power(brick); });
 }

@@ -28,6 +28,8 @@ class Rack {
 
   /// Commits the journals now, and some of them again within one of the next operations.
   void commit_journals(const Servers& servers);
+  /// Does so again for the running bricks of one set.
+  void commit_journals_of_a_set();
   void cut_power(const Servers& servers);
   void stop_bricks(const Servers& servers);
   void kill_bricks(const Servers& servers);
