@@ -389,7 +389,6 @@ class OutageHistory {
     this_fiber::sleep_for(reconnect_time);
     user_.browse();
     rack_.start_bricks(second);
-    heal();
   }
 
   void revert_servers() {

@@ -128,7 +128,7 @@ Result<Healed> Healer::heal_all(Call& call, const InodePtr& inode) {
   const bool is_alike = found.alike == found.having && !found.differs_in_access;
   if (found.type == S_IFREG && is_alike && !found.lacking.empty()) return Healed::incomplete;
   inode->set_type(found.type);
-  if (!group_.is_enough(found.alike)) TRY_VOID(adopt_recreated(call, inode));
+  if (!group_.is_enough(found.alike)) TRY_VOID(adopt_recreated(call, inode, found));
   // Damage has no index entry of its own, and must stay listed if this heal fails.
   if (!found.damaged.empty() && found.dirty_max == 0)
     TRY_VOID(add_to_heal_index(call, inode, found));

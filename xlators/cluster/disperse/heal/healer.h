@@ -157,7 +157,8 @@ class Healer final : public HealWork {
   // recreated.cc
   Result<ChildSet> empty_copies(Call& call, const InodePtr& inode, const RecreatedObject& found);
   Result<Void> outvote(Call& call, const InodePtr& inode, ChildSet bricks, const Counters& old);
-  Result<Void> adopt_recreated(Call& call, const InodePtr& inode);
+  Result<Void> adopt_recreated(Call& call, const InodePtr& inode, const Inspection& seen);
+  bool align_old_copies(Call& call, const InodePtr& inode, const Inspection& seen);
 
   Group& group_;
   GoodBricks& good_bricks_;

@@ -41,7 +41,7 @@ class Healer::Recovery final : public cluster::NameRecovery {
     // On new disks, only this gives a version to a directory that heal has just created.
     if (const Inspection found = healer_.inspect(call_, directory);
         !is_quorum(found.alike) && std::ranges::any_of(found.xattrs, &EcXattrs::is_unfilled))
-      TRY_VOID(healer_.adopt_recreated(call_, directory));
+      TRY_VOID(healer_.adopt_recreated(call_, directory, found));
     auto lock = std::make_unique<Lock>(healer_, call_, directory);
     const HeldLock& held = lock->held;
     TRY_VOID(lock->held.begin(false));

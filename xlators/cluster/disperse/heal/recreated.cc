@@ -52,13 +52,30 @@ Result<Void> Healer::outvote(Call& call, const InodePtr& inode, ChildSet bricks,
   return Void{};
 }
 
+/// Returns whether enough bricks agree without the empty copies, after the repairs that a lock
+/// makes. An empty copy must not outvote a brick that has lost only unsynced changes.
+/// cost  0, or that of the lock. Suspends.
+bool Healer::align_old_copies(Call& call, const InodePtr& inode, const Inspection& seen) {
+  ChildSet versioned;
+  for (const std::size_t child : seen.having)
+    if (!seen.xattrs[child].version.is_zero()) versioned.add(child);
+  if (versioned == seen.having || !group_.is_enough(versioned) ||
+      (versioned & group_.unverified()).empty())
+    return false;
+  HeldLock held(group_, inode, {}, call);
+  if (!held.begin(false)) return false;
+  held.end();
+  return true;
+}
+
 /// After an interrupted creation or removal, a few bricks have the object, and heal has given the
 /// others an empty one. If the object is empty, the latter get its attributes and version, and
 /// count as up to date.
 /// cost  3 round trips, and about 10 if there is something to do. Suspends.
 /// errors  the bricks'
-Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode) {
+Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode, const Inspection& seen) {
   Shield shield;
+  if (align_old_copies(call, inode, seen)) return Void{};
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::data), call);
   const LockOutcome got = wait_lock(group_, lock, group_.up());
   const auto work = [&]() -> Result<Void> {

@@ -149,6 +149,17 @@ TEST_F(NameRecoveryTest, FilesThatOnlyTwoBricksHaveSurviveALostChmodAndRename) {
   }));
 }
 
+TEST_F(NameRecoveryTest, ANewDiskDoesNotOutvoteABrickThatHasLostAnUnsyncedFile) {
+  REQUIRE_BRICKS(simulate(1, plan_of("disperse3"), [](SimGroup& group) {
+    group.stop(2);
+    LostJournals disks(group, "mkdir a, put a/x", "put y, put a/y");
+    disks.cut_power({2, 0, 0}, {2});
+    std::filesystem::remove_all(group.path(2));
+    std::filesystem::create_directory(group.path(2));
+    EXPECT_EQ(heal_everything(group), (Files{{"a/x", "a/x"}}));
+  }));
+}
+
 TEST_F(NameRecoveryTest, AStaleBrickNeitherRemovesNorRestoresSyncedNames) {
   REQUIRE_BRICKS(simulate(1, plan_of("disperse3"), [](SimGroup& group) {
     ScriptedClient(group).run("put gone, put x, put z");
