@@ -248,6 +248,10 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
     const Result<std::optional<SyncMark>> mark = read_sync_mark(node);
     if (!mark) return mark.error().code;
     if (*mark && (*mark)->synced) return Errno::nodata;
+    // A truncation that has followed the write has removed bytes that the record does not hold.
+    struct stat st{};
+    if (const Errno found = node.stat(st); found != Errno::ok) return found;
+    if (std::cmp_less(st.st_size, record->length)) return Errno::nodata;
     if (const Result<Void> stamped = renew_stamp(brick, node); !stamped)
       return stamped.error().code;
     const Descriptor file = open_file(brick, gfid);

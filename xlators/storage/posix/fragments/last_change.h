@@ -54,7 +54,8 @@ void record_version_change(const Brick& brick, const Gfid& gfid, const Node& nod
 /// Returns the bricks that were sent the last change, if that change produced the current version.
 std::optional<std::uint64_t> last_targets(const Brick& brick, const Gfid& gfid, const Node& node);
 /// Rolls back the last change, which must have produced `version`.
-/// errors  nodata: it did not, the object has another version by now, or the write is synced
+/// errors  nodata: it did not, the object has another version by now, the write is synced, or the
+///         fragment has been truncated
 Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
                        std::string_view version);
 /// Removes the record, after which the change cannot be rolled back.

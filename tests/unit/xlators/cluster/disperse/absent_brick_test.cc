@@ -153,6 +153,21 @@ TEST_F(AbsentBrickTest, ACheckpointedFileSurvivesTheLossOfAVersionThatChangedNoD
   }));
 }
 
+TEST_F(AbsentBrickTest, ATruncationThatHasCutAFragmentIsNotUndone) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(2);
+    settle();
+    ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd}));
+    scene.cut_power_of_all();
+    scene.stop_client();
+    lose(scene.path(1), scene.synced[1], Loss::everything);
+    group.start(0);
+    group.start(1);
+    EXPECT_TRUE(read_anew(group) == "");
+  }));
+}
+
 TEST_F(AbsentBrickTest, AFragmentThatWasJustRebuiltStandsInForADeadOne) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
     Scene scene(group);
