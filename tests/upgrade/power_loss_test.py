@@ -282,8 +282,7 @@ def test_a_previous_client_keeps_the_files_between_two_power_losses_of_current_b
     rack.check_heal()
 
 
-@timeout(300)
-def test_bricks_go_back_to_the_previous_release_after_their_heal(box: Sandbox) -> None:
+def check_downgrade(box: Sandbox, heals_first: bool) -> None:
     """The second node is never upgraded, so the first one may go back."""
     only_from_0_4()
     rack = Rack(box, "disperse", "xfs", previous_release(), previous_release())
@@ -294,8 +293,19 @@ def test_bricks_go_back_to_the_previous_release_after_their_heal(box: Sandbox) -
     rack.lose_power()
     rack.start_bricks()
     assert rack.unverified() == rack.running
-    rack.check_heal()
+    if heals_first:
+        rack.check_heal()
     rack.stop_bricks(signal.SIGTERM)
     rack.install(previous_release())
     rack.check(*DIRECTORIES)
     rack.check_heal()
+
+
+@timeout(300)
+def test_bricks_go_back_to_the_previous_release_after_their_heal(box: Sandbox) -> None:
+    check_downgrade(box, heals_first=True)
+
+
+@timeout(300)
+def test_bricks_go_back_to_the_previous_release_while_they_are_unverified(box: Sandbox) -> None:
+    check_downgrade(box, heals_first=False)
