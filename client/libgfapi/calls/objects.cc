@@ -75,7 +75,9 @@ Result<Iatt> look(Request& request, const Iatt& object) {
 /// by handle needs a lookup of its own for that.
 Result<glfs_fd*> open_handle(Instance& instance, Request& request, const Iatt& object, int flags) {
   if (object.is_regular()) TRY_VOID(look(request, object));
-  return open_object(instance, request, object, flags);
+  TRY(glfs_fd * file, open_object(instance, request, object, flags));
+  file->is_from_handle = true;
+  return file;
 }
 
 /// As look(), but also works for an open file that has lost its last name.
@@ -138,6 +140,7 @@ glfs_object_t* glfs_h_creat_open(glfs_t* fs, glfs_object_t* parent, const char* 
         return create_at(*fs, request, place, flags, mode);
       });
   if (!made) return failed(made.error()), nullptr;
+  made->file->is_from_handle = true;
   *out_fd = made->file;
   return return_object(fs, made->object, sb);
 }

@@ -4,6 +4,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "xlators/mount/front/handover.h"
+
 namespace ashlar::gfapi {
 namespace {
 
@@ -107,23 +109,34 @@ Result<Created> create_at(Instance& instance, Request& request, const ResolvedPa
 
 namespace {
 
+Result<Void> report_lost_writes(Volume& volume, const glfs_fd& file) {
+  Result<Void> lost = volume.sync_errors.take(file.fd->gfid());
+  if (!lost && file.is_from_handle)
+    volume.sync_errors.record_failed_close(file.fd->gfid(), lost.error());
+  return lost;
+}
+
 /// Sends FLUSH if it can have an effect: it reports acknowledged writes that have failed, and
 /// releases the owner's locks.
 Result<Void> flush(Request& request, const glfs_fd& file) {
   // A file that is not open at the bricks has neither buffered writes nor locks.
   if (file.awaits_brick && file.fd)
-    return file.has_lost_writes ? request.volume().sync_errors.take(file.fd->gfid()) : Void{};
+    return file.has_lost_writes ? report_lost_writes(request.volume(), file) : Void{};
   TRY(const FdPtr fd, request.use(file));
   const LkOwner owner = request.call().lk_owner;
   const front::LockRecords* locks = request.volume().locks_of(fd->gfid());
   const bool has_locks = locks && locks->has_owner(owner);
   if (file.is_dir || (file.flags & O_PATH) || ((file.flags & O_ACCMODE) == O_RDONLY && !has_locks))
     return Void{};
+  const bool may_lose_commit =
+      file.is_from_handle && front::has_unwritten_changes(request.graph(), fd->gfid());
   Flush op{.fd = fd};
   const Result<Flush::Reply> flushed = request.send(op);
+  if (!flushed && may_lose_commit)
+    request.volume().sync_errors.record_failed_close(fd->gfid(), flushed.error());
   request.volume().drop_locks(fd->gfid(), owner);
   if (!flushed) return std::unexpected(flushed.error());
-  if (file.has_lost_writes) return request.volume().sync_errors.take(fd->gfid());
+  if (file.has_lost_writes) return report_lost_writes(request.volume(), file);
   return Void{};
 }
 

@@ -41,6 +41,8 @@ struct glfs_fd {
   bool awaits_brick = false;
   /// A graph switch has lost acknowledged writes. The close reports that unless an fsync has.
   bool has_lost_writes = false;
+  /// It was opened through an object handle, as NFS-Ganesha does. See front::SyncErrors.
+  bool is_from_handle = false;
 
   /// The last known attributes of a directory. fstat returns them once the directory is removed.
   ashlar::Iatt last_attributes;

@@ -27,6 +27,13 @@ class SyncErrors {
     if (cause.empty()) cause = "earlier writes did not reach the disk";
     if (is_disk_error(code)) errors_.emplace(file, Error(code, {}, std::move(cause)));
   }
+  /// Keeps the error of a close that has discarded writes, unless the file has an error already. An
+  /// NFS server ignores the result of a close, and commits through another descriptor.
+  void record_failed_close(const Gfid& file, const Error& error) {
+    if (contains(file)) return;
+    record(file, is_disk_error(error.code) ? error.code : Errno::io,
+           "earlier writes have failed: " + describe(error));
+  }
   /// Returns one of the file's errors, if it has any, and forgets it.
   Result<Void> take(const Gfid& file) {
     if (auto own = errors_.extract(file)) return std::unexpected(std::move(own.mapped()));

@@ -29,11 +29,18 @@ Result<Iatt> resolve_nodeid(Request& request, fuse_ino_t id, bool wants_parent) 
 }  // namespace
 
 Result<Void> lookup_for_file_handle(Request& request, fuse_ino_t id, bool wants_parent) {
-  const Result<Iatt> found = resolve_nodeid(request, id, wants_parent);
-  if (found) return request.entry(*found, 0, {});
-  // Renames can hide the parent of a directory that still exists.
-  if (is_gone(found) && (!wants_parent || is_gone(resolve_nodeid(request, id, false))))
-    return fail(Errno::stale);
+  // NFS-Ganesha passes every error on to the program, so the mount outwaits a rename itself.
+  constexpr Nanos retry_time = std::chrono::seconds(3), pause = std::chrono::milliseconds(50);
+  const Nanos deadline = request.bridge().lane_.now() + retry_time;
+  Result<Iatt> found = fail(Errno::again);
+  do {
+    found = resolve_nodeid(request, id, wants_parent);
+    if (found) return request.entry(*found, 0, {});
+    // Renames can hide the parent of a directory that still exists.
+    if (is_gone(found) && (!wants_parent || is_gone(resolve_nodeid(request, id, false))))
+      return fail(Errno::stale);
+  } while (request.bridge().lane_.now() < deadline &&
+           this_fiber::sleep_for(pause) != Wake::canceled);
   request.bridge().log_.warning("cannot resolve the file handle with nodeid {:#x}: {}", id,
                                 describe(found.error()));
   // The kernel turns other errors into ESTALE, after which an NFS client gives the file up. For

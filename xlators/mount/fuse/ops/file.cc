@@ -81,6 +81,31 @@ Result<Void> flush_if_closed(Request& request, const fuse_file_info& info) {
   return Void{};
 }
 
+/// On an exported mount, the next fsync of the file also reports the writes that this discards.
+/// Suspends.
+Result<Flush::Reply> send_flush(Request& request, FdPtr fd) {
+  const Gfid file = fd->gfid();
+  const bool may_lose_commit =
+      request.options().nfs_export && front::has_unwritten_changes(request.graph(), file);
+  Flush op{.fd = std::move(fd)};
+  Result<Flush::Reply> reply = request.send(op);
+  if (!reply && may_lose_commit && reply.error() != Errno::canceled)
+    request.bridge().sync_errors_.record_failed_close(file, reply.error());
+  return reply;
+}
+
+/// The kernel's NFS server can release a file without a flush. Suspends.
+void flush_for_nfs(Request& request, const fuse_file_info& info) {
+  const Handle* handle = request.bridge().find_handle(info.fh);
+  if (!request.options().nfs_export || !handle || handle->broken != Errno::ok) return;
+  Result<FdPtr> fd = request.fd(&info);
+  if (!fd || ((*fd)->flags() & O_ACCMODE) == O_RDONLY ||
+      !front::has_unwritten_changes(request.graph(), (*fd)->gfid()))
+    return;
+  request.set_lock_owner(request.bridge().lane_.random());  // an owner that has no locks
+  (void)send_flush(request, *std::move(fd));                // the next fsync reports an error
+}
+
 /// Suspends.
 Result<Void> sync_file(Request& request, const fuse_file_info* info, bool datasync) {
   TRY(FdPtr fd, request.fd(info));
@@ -228,8 +253,7 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
         },
         &interrupt);
   if (has_locks) forget_locks(request.bridge(), *node, request.call().lk_owner);
-  Flush op{.fd = std::move(fd)};
-  auto outcome = request.send(op);
+  const Result<Flush::Reply> outcome = send_flush(request, std::move(fd));
   fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
   if (!outcome) return fail(interrupt.came ? Errno::intr : outcome.error().code);
   if (node = request.bridge().nodes_.find(id); node)
@@ -241,6 +265,7 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
 }
 
 Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
+  flush_for_nfs(request, *info);
   Node* node = request.bridge().nodes_.find(id);
   request.set_lock_owner(info->lock_owner);
   const LkOwner& owner = request.call().lk_owner;
