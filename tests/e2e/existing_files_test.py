@@ -10,7 +10,7 @@ from lib.kinds import create, for_kinds
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import health
 from lib.rebalance import wait_until_done
-from lib.shell import run, wait_for
+from lib.shell import wait_for
 from lib.volume import Volume
 
 FILES = [f"{directory}{number}" for directory in ("", "docs/", "docs/old/") for number in range(12)]
@@ -50,7 +50,7 @@ def a_rebalance_takes_in_the_files_of_a_new_subvolume(box, kind):
     assert_has_files(node.mount(node, "vol").path)
 
 
-@for_kinds("single", "distribute", "replica3")
+@for_kinds("single", "distribute", "replica3", "2x3")
 def a_new_volume_takes_in_the_files_of_its_last_brick(box, kind):
     node = box.node()
     form, count = FORMS[kind]
@@ -60,12 +60,17 @@ def a_new_volume_takes_in_the_files_of_its_last_brick(box, kind):
     if kind == "distribute":
         node.gluster("volume", "rebalance", "vol", "start")
         assert wait_until_done(volume, "rebalance", "vol")["failures"] == "0"
-    mount = node.mount(node, "vol")
-    run(["ls", "-lAR", mount.path])
-    if kind == "replica3":
+    if kind in ("replica3", "2x3"):
+        volume.wait_for_bricks(node.mount(node, "vol"), count)
+        wait_for("the full heal", lambda: node.gluster("volume", "heal", "vol", "full", check=False).returncode == 0)
+        wait_for("the copies", lambda: all((brick / FILES[-1]).exists() for brick in volume.bricks[-3:]))
         heal(volume)
-        assert_has_files(volume.brick)
-    assert_has_files(mount.path)
+        for brick in volume.bricks[-3:]:
+            assert_has_files(brick)
+    if kind == "2x3":
+        node.gluster("volume", "rebalance", "vol", "start")
+        assert wait_until_done(volume, "rebalance", "vol")["failures"] == "0"
+    assert_has_files(node.mount(node, "vol").path)
 
 
 def test_files_that_cannot_be_taken_in_are_refused_and_kept(box):

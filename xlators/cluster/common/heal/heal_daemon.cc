@@ -340,7 +340,7 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealC
       if (is_private(*directory, entry)) return;
       pacer_.pause();
       Call own = daemon_call();
-      record_outcome(directory->gfid(), work_.heal_entry_of(own, directory, entry), crawl);
+      record_outcome(directory->gfid(), work_.take_in_entry(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
       if (!found) return skip(*directory, found.error());
       const InodePtr inode = group_.inodes().intern(found->stat);

@@ -50,6 +50,11 @@ class HealWork {
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                        const std::string& entry) = 0;
+  /// As heal_entry_of(), in a crawl of the tree. It also takes in a directory that has no gfid yet.
+  virtual Result<Healed> take_in_entry(const Call& call, const InodePtr& directory,
+                                       const std::string& entry) {
+    return heal_entry_of(call, directory, entry);
+  }
   /// Called with all children up, for each object that changed since the last checkpoint of an
   /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and
   /// index entries cover whatever that brick may have lost, so the brick can be declared verified.

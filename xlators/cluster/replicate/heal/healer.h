@@ -93,6 +93,10 @@ class Healer final : public HealWork {
                                const std::string& entry) override {
     return heal_name(call, directory, entry);
   }
+  Result<Healed> take_in_entry(const Call& call, const InodePtr& directory,
+                               const std::string& entry) override {
+    return heal_name(call, directory, entry, {.child = {}, .takes_in_directory = true});
+  }
   Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
   Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
                             std::uint64_t offset, std::uint32_t bytes) override;

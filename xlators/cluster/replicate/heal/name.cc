@@ -1,5 +1,6 @@
 // Heals one name of a directory by creating, removing or replacing it.
 #include "core/check.h"
+#include "core/graph.h"
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
@@ -30,6 +31,22 @@ ChildSet with_other_object(const ReplicaStates& seen, ChildSet having, ChildSet 
     if (right.empty() || seen[child]->stat.gfid != seen[right.front()]->stat.gfid)
       others.add(child);
   return others;
+}
+
+/// A directory must have the same gfid on all subvolumes. This asks the bricks of the other sets
+/// directly, because a lookup in such a set could wait for a lock. Suspends.
+bool is_only_in_this_set(const Group& group, Call& call, const Loc& place) {
+  for (const std::unique_ptr<Xlator>& set : group.xlator().graph().xlators()) {
+    if (set.get() == &group.xlator() ||
+        (set->type() != "cluster/replicate" && set->type() != "cluster/disperse"))
+      continue;
+    for (Xlator* brick : set->children()) {
+      Lookup look{.loc = place};
+      look.xdata.set_int(keys::gfidless_lookup, 1);
+      if (!is_gone(brick->fop(call, look))) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -416,7 +433,8 @@ Result<Void> Healer::give_gfid(Call& call, const Loc& place, const Inspection& f
                                const HealRequest& request) {
   const ChildSet having = succeeded(found.answers);
   const bool is_dir = found.seen[having.front()]->stat.is_dir();
-  if (is_dir && !request.gfid)
+  if (is_dir && !request.gfid &&
+      !(request.takes_in_directory && is_only_in_this_set(group_, call, place)))
     return group_.raise(
         Errno::io,
         fmt::format(

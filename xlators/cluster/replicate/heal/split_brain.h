@@ -18,6 +18,8 @@ struct HealRequest {
   bool is_prerequisite = false;
   /// A change needs this heal of metadata, which therefore waits for another holder of the lock.
   bool is_awaited = false;
+  /// Without `gfid`, a directory gets a new one if no other set of the graph has its name.
+  bool takes_in_directory = false;
 
   /// Decodes a request's xdata.
   static HealRequest read(const Group& group, const Dict& xdata);
