@@ -21,8 +21,10 @@ inline constexpr std::uint32_t update_ipc = 0x41524521;
 inline constexpr KeyName pair{"ashlar.count-pair"};
 /// In both requests, with any value: the brick raises its count although it has not restarted.
 inline constexpr KeyName renew{"ashlar.count-renew"};
-/// The brick's count for this peer, which is on its disk. It is absent if no count can contradict
-/// the brick, because the brick is new or knows that it has been reverted.
+/// As `renew`, but the brick raises its count only within the range that it has reserved on disk.
+inline constexpr KeyName step{"ashlar.count-step"};
+/// The brick's count for this peer, which is no higher than that on its disk. It is absent if no
+/// count can contradict the brick, because the brick is new or knows that it has been reverted.
 inline constexpr KeyName own{"ashlar.count-own"};
 /// The highest count of the peer that the brick has received.
 inline constexpr KeyName seen{"ashlar.count-seen"};

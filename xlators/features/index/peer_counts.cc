@@ -18,6 +18,9 @@ constexpr std::size_t pairs_max = 1024, pair_name_bytes_max = 1024;
 constexpr std::int64_t peer_count_max = std::int64_t{1} << 62;
 /// Every node's self-heal daemon asks for renewals, and each renewal costs a flush.
 constexpr Nanos renewal_interval_min = std::chrono::minutes(1);
+constexpr Nanos step_interval_min = std::chrono::seconds(5);
+/// A brick reserves this many counts with one write, and steps through them in memory.
+constexpr std::int64_t counts_per_range = 1024;
 
 bool is_peer_count(std::int64_t count) { return count >= 0 && count <= peer_count_max; }
 
@@ -27,6 +30,11 @@ bool is_pair_name(std::string_view name) {
 }
 
 }  // namespace
+
+bool PeerCounts::Pair::needs_store() const {
+  return wanted.own != stored.own ||
+         wanted.seen / counts_per_range != stored.seen / counts_per_range;
+}
 
 void PeerCounts::load(const std::string& directory) {
   path_ = directory + "/peer-counts";
@@ -75,27 +83,37 @@ Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
     return fail(Errno::inval, {}, "the request has no valid pair of bricks or counts");
   if (pairs_.size() >= pairs_max && !pairs_.contains(name))
     return fail(Errno::inval, {}, path_ + " has too many peers; stop the brick and empty the file");
-  const bool renews = op.xdata.contains(peer_counts::renew);
-  if (op.op == peer_counts::update_ipc) update(name, pairs_[name], of_peer, renews);
+  Occasion occasion = Occasion::handshake;
+  if (op.xdata.contains(peer_counts::step)) occasion = Occasion::step;
+  if (op.xdata.contains(peer_counts::renew)) occasion = Occasion::renewal;
+  if (op.op == peer_counts::update_ipc) update(name, pairs_[name], of_peer, occasion);
   const Pair pair = pairs_.contains(name) ? pairs_.at(name) : Pair{};
   Ipc::Reply reply;
   if (const auto own = own_count(pair)) reply.xdata.set_int(peer_counts::own, *own);
   reply.xdata.set_int(peer_counts::seen, pair.wanted.seen);
-  if (is_due(pair, renews) || pair.wanted != pair.stored)
+  if (is_raise_due(pair, occasion) || is_step_due(pair, occasion) || pair.needs_store())
     reply.xdata.set_int(peer_counts::is_due, 1);
   return reply;
 }
 
 std::optional<std::int64_t> PeerCounts::own_count(const Pair& pair) const {
   if (pair.has_shown_revert || (pair.stored.own == 0 && !predates_counts_)) return std::nullopt;
-  return pair.stored.own;
+  return pair.stored.own - pair.steps_left;
 }
 
-bool PeerCounts::is_due(const Pair& pair, bool renews) const {
-  return !pair.raised_at || (renews && lane_.now() - *pair.raised_at >= renewal_interval_min);
+bool PeerCounts::is_raise_due(const Pair& pair, Occasion occasion) const {
+  if (!pair.raised_at) return true;
+  const bool is_wanted =
+      occasion == Occasion::renewal || (occasion == Occasion::step && pair.steps_left == 0);
+  return is_wanted && lane_.now() - *pair.raised_at >= renewal_interval_min;
 }
 
-void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, bool renews) {
+bool PeerCounts::is_step_due(const Pair& pair, Occasion occasion) const {
+  return occasion == Occasion::step && pair.steps_left > 0 && !pair.has_shown_revert &&
+         lane_.now() - pair.stepped_at >= step_interval_min;
+}
+
+void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, Occasion occasion) {
   pair.wanted.seen = std::max(pair.wanted.seen, of_peer.own);
   if (const auto own = own_count(pair); own && *own < of_peer.seen) {
     reached("recovery: a brick has gone back in time");
@@ -109,11 +127,15 @@ void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, boo
     pair.is_revert_unrecorded = on_reverted_() != Errno::ok;
   }
   // Until the unverified state is on the disk, the low count is the only evidence for a restart.
-  if (!pair.is_revert_unrecorded && is_due(pair, renews)) {
-    pair.wanted.own = std::max(pair.wanted.own, of_peer.seen) + 1;
-    pair.raised_at = lane_.now();
+  if (!pair.is_revert_unrecorded && is_raise_due(pair, occasion)) {
+    const std::int64_t range = std::max(pair.wanted.own, of_peer.seen) / counts_per_range + 1;
+    pair.wanted.own = (range + 1) * counts_per_range - 1;
+    pair.raised_at = pair.stepped_at = lane_.now();
+  } else if (is_step_due(pair, occasion)) {
+    --pair.steps_left;
+    pair.stepped_at = lane_.now();
   }
-  if (pair.wanted != pair.stored) store();
+  if (pair.needs_store()) store();
 }
 
 /// One write serves all requests that have waited for the previous one.
@@ -125,7 +147,7 @@ void PeerCounts::store() {
   for (const auto& [name, pair] : written) {
     invariant(pair.wanted.own >= pair.stored.own, "a brick's count for a peer never falls");
     text += fmt::format("{} {} {}\n", name, pair.wanted.own, pair.wanted.seen);
-    has_changed |= pair.wanted != pair.stored;
+    has_changed |= pair.needs_store();
   }
   if (!has_changed) return;
   const Errno stored =
@@ -137,6 +159,7 @@ void PeerCounts::store() {
   for (const auto& [name, pair] : written) {
     Pair& current = pairs_.at(name);
     if (pair.has_shown_revert && pair.raised_at) current.has_shown_revert = false;
+    if (current.stored.own != pair.wanted.own) current.steps_left = counts_per_range - 1;
     current.stored = pair.wanted;
   }
 }

@@ -13,8 +13,9 @@ namespace ashlar {
 
 /// Keeps two counts for each other brick of the set, in the file "peer-counts" of the index.
 ///
-/// Promise  a count leaves this brick only when it is on the disk, and it never falls. A peer can
-///          therefore have seen a higher count only if the disk has gone back in time.
+/// Promise  a count leaves this brick only when the disk has one that is at least as high, and it
+///          never falls. A peer can therefore have seen a higher count only if the disk or the
+///          memory has gone back in time.
 class PeerCounts {
  public:
   /// `on_reverted` makes the brick unverified before it first suspends, and returns the result of
@@ -32,21 +33,26 @@ class PeerCounts {
 
  private:
   struct Counts {
-    std::int64_t own = 0;  ///< 0 until the bricks have first met.
+    std::int64_t own = 0;  ///< The end of the reserved range; 0 until the bricks have first met.
     std::int64_t seen = 0;
-    bool operator==(const Counts&) const = default;
   };
+  enum class Occasion : std::uint8_t { handshake, renewal, step };
   struct Pair {
     Counts stored, wanted;
+    std::int64_t steps_left = 0;  ///< The brick shows a count that is this far below `stored.own`.
+    Nanos stepped_at{0};
     std::optional<Nanos> raised_at;  ///< By this process.
     bool has_shown_revert = false;   ///< Until the count has caught up with the peer's.
     bool is_revert_unrecorded = false;
+
+    bool needs_store() const;
   };
 
   bool decode(const std::string& text);
   std::optional<std::int64_t> own_count(const Pair& pair) const;
-  bool is_due(const Pair& pair, bool renews) const;
-  void update(const std::string& name, Pair& pair, Counts of_peer, bool renews);
+  bool is_raise_due(const Pair& pair, Occasion occasion) const;
+  bool is_step_due(const Pair& pair, Occasion occasion) const;
+  void update(const std::string& name, Pair& pair, Counts of_peer, Occasion occasion);
   void store();
 
   Lane& lane_;

@@ -1,6 +1,7 @@
 // Passes the counts of two bricks back and forth until each has stored those of the other.
 #include "xlators/protocol/client/count_exchange.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 
@@ -12,6 +13,14 @@ namespace {
 
 /// One stalled disk must not keep the other bricks of its set from connecting.
 constexpr Nanos slow_exchange_wait = std::chrono::seconds(2);
+/// A brick that is resumed from a snapshot of its memory is noticed if the snapshot is this old.
+constexpr Nanos count_step_interval = std::chrono::seconds(10);
+
+Dict occasion_of(KeyName key) {
+  Dict xdata;
+  xdata.set_int(key, 1);
+  return xdata;
+}
 
 }  // namespace
 
@@ -51,7 +60,7 @@ Result<Void> CountExchange::greet(Connection& connection) {
   for (const CountExchange* peer : connected_peers()) {
     ++progress->running;
     client_.nursery_.spawn([this, peer, progress] {
-      exchange_with(*peer, false, [&] {
+      exchange_with(*peer, {}, [&] {
         progress->is_checked = true;
         progress->changed.notify_all();
       });
@@ -73,12 +82,25 @@ void CountExchange::renew() {
   if (!connection_ || client_.nursery_.is_closing()) return;
   for (const CountExchange* peer : connected_peers())
     if (client_.name() < peer->client_.name())
-      client_.nursery_.spawn([this, peer] { exchange_with(*peer, true, [] {}); });
+      client_.nursery_.spawn(
+          [this, peer] { exchange_with(*peer, occasion_of(peer_counts::renew), [] {}); });
+  if (!std::exchange(is_stepping_, true)) client_.nursery_.spawn([this] { step_regularly(); });
+}
+
+/// The bricks form a ring, so that the number of requests grows only with that of the bricks.
+void CountExchange::step_regularly() const {
+  const auto place_in_ring = [this](const CountExchange* peer) {
+    return std::pair(peer->client_.name() < client_.name(), peer->client_.name());
+  };
+  while (this_fiber::sleep_for(count_step_interval) != Wake::canceled)
+    if (const std::vector<CountExchange*> peers = connected_peers(); !peers.empty())
+      exchange_with(*std::ranges::min(peers, {}, place_in_ring), occasion_of(peer_counts::step),
+                    [] {});
 }
 
 /// The first update makes both bricks raise their counts, and the second one delivers those. An
 /// exchange that fails is repeated by the next connection or renewal. Suspends.
-void CountExchange::exchange_with(const CountExchange& peer, bool renews,
+void CountExchange::exchange_with(const CountExchange& peer, const Dict& occasion,
                                   const std::function<void()>& on_checked) const {
   using peer_counts::query_ipc, peer_counts::update_ipc;
   if (!connection_ || !peer.connection_) return;
@@ -86,8 +108,9 @@ void CountExchange::exchange_with(const CountExchange& peer, bool renews,
   Side there{.client = &peer.client_, .connection = peer.connection_, .peer = &here};
   here.peer = &there;
   for (const std::uint32_t request : {query_ipc, update_ipc, update_ipc}) {
-    const std::vector<Result<Dict>> replies = parallel(
-        std::array{&here, &there}, [&](const Side* side) { return send(*side, request, renews); });
+    const std::vector<Result<Dict>> replies =
+        parallel(std::array{&here, &there},
+                 [&](const Side* side) { return send(*side, request, occasion); });
     if (!replies[0] || !replies[1]) return;
     here.counts = *replies[0];
     there.counts = *replies[1];
@@ -96,14 +119,13 @@ void CountExchange::exchange_with(const CountExchange& peer, bool renews,
   }
 }
 
-Result<Dict> CountExchange::send(const Side& side, std::uint32_t request, bool renews) {
+Result<Dict> CountExchange::send(const Side& side, std::uint32_t request, const Dict& occasion) {
   ProtocolClient& client = *side.client;
-  Ipc op{.op = request};
+  Ipc op{.op = request, .xdata = occasion};
   op.xdata.set_text(peer_counts::pair, fmt::format("{}/{}/{}", client.volume_id_, client.name(),
                                                    side.peer->client->name()));
   op.xdata.set_int(peer_counts::own, side.peer->own().value_or(0));
   op.xdata.set_int(peer_counts::seen, side.peer->seen());
-  if (renews) op.xdata.set_int(peer_counts::renew, 1);
   Call call;
   Result<Ipc::Reply> reply = client.exchange(side.connection, call, op);
   if (reply) return std::move(reply->xdata);

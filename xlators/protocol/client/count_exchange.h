@@ -24,6 +24,7 @@ class CountExchange {
   /// errors  notconn: the connection has ended · canceled
   Result<Void> greet(Connection& connection);
   /// Makes the bricks raise their counts, in the background. To be called for all bricks of a set.
+  /// From the first call on, this brick and the next one also step their counts regularly.
   void renew();
   void disconnected() { connection_ = {}; }
 
@@ -31,12 +32,14 @@ class CountExchange {
   struct Side;
 
   std::vector<CountExchange*> connected_peers() const;
-  void exchange_with(const CountExchange& peer, bool renews,
+  void step_regularly() const;
+  void exchange_with(const CountExchange& peer, const Dict& occasion,
                      const std::function<void()>& on_checked) const;
-  static Result<Dict> send(const Side& side, std::uint32_t request, bool renews);
+  static Result<Dict> send(const Side& side, std::uint32_t request, const Dict& occasion);
 
   ProtocolClient& client_;
-  bool is_known_ = false;     ///< See peer_counts::is_known.
+  bool is_known_ = false;  ///< See peer_counts::is_known.
+  bool is_stepping_ = false;
   ConnectionPtr connection_;  ///< Set earlier than the client's session.
 };
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -143,6 +144,38 @@ TEST_F(RevertedBrickTest, ABackupOfARunningBrickIsNoticedAfterARenewal) {
     run_daemon(70s);
     restart(0, [&] { restore(0); });
     EXPECT_EQ(reverted(), "0");
+  });
+}
+
+/// A brick that is resumed from a snapshot of its memory shows the count that it showed then.
+TEST_F(RevertedBrickTest, APeerSoonKnowsAHigherCountThanAnySnapshotOfTheMemoryHas) {
+  with({}, [&] {
+    const auto daemon = start_daemon(*group);
+    const Result<std::string> first = read_file(index_file(0, "peer-counts"));
+    while (read_file(index_file(0, "peer-counts")) == first.value()) this_fiber::sleep_for(1s);
+    this_fiber::sleep_for(5s);  // the next renewal is almost a minute away
+    const Result<std::string> stored = read_file(index_file(0, "peer-counts"));
+    const auto count = [&](std::size_t brick, std::size_t peer, KeyName key) {
+      Ipc op{.op = peer_counts::query_ipc};
+      std::istringstream words(stored.value_or(""));
+      std::string pair;
+      words >> pair >> pair >> pair;
+      op.xdata.set_text(
+          peer_counts::pair,
+          fmt::format("{}/leaf-{}/leaf-{}", pair.substr(0, pair.find('/')), brick, peer));
+      Call call;
+      return SimGroup::gate(*mounted, brick).fop(call, op).value().xdata.get_int(key).value_or(0);
+    };
+    for (int i = 0; i < 3; ++i) {
+      const std::int64_t shown = count(0, 1, peer_counts::own);
+      this_fiber::sleep_for(11s);
+      EXPECT_GT(count(1, 0, peer_counts::seen), shown);
+    }
+    EXPECT_EQ(read_file(index_file(0, "peer-counts")), stored.value()) << "this needs no flush";
+    daemon->stop();
+    group->cut_power(0);
+    restart(0);
+    EXPECT_EQ(reverted(), "");
   });
 }
 
