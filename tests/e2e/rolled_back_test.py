@@ -64,3 +64,22 @@ def test_rolled_back_files_on_three_bricks(box: Sandbox) -> None:
 @timeout(180)
 def test_rolled_back_files_on_six_bricks(box: Sandbox) -> None:
     report_and_restore(box, "disperse6", "ext4")
+
+
+@timeout(180)
+def test_salvage_keeps_rolled_back_fragments_beyond_its_usual_share_of_the_disk(box: Sandbox) -> None:
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "disperse", "xfs")
+    only_ashlar(volume, "has no salvage")
+    data = DATA * 200  # each fragment takes 9% of its disk
+    mount = node.mount(node, volume.name)
+    (mount.path / "large").write_bytes(data)
+    mount.unmount()
+    run(["sync", *(brick / "large" for brick in volume.bricks)])
+    volume.lose_power(0, 1, 2)
+    volume.restore_power(0, 1, 2)
+    volume.wait_until_healed()
+    salvage = ("volume", "salvage", volume.name)
+    gfid = re.findall(r"^(\S+) .*\(rolled back\)$", node.gluster(*salvage, "list").stdout, re.MULTILINE)[0]
+    restored = re.findall(r"lost\+found/\S+", node.gluster(*salvage, "restore", gfid).stdout)[0]
+    assert (node.mount(node, volume.name).path / restored).read_bytes() == data

@@ -163,6 +163,34 @@ def test_salvage_yields_its_space_on_ext4(box):
     check_space_is_yielded(box, "ext4")
 
 
+def test_a_write_evicts_only_the_copies_whose_space_it_needs_on_btrfs(box):
+    """btrfs shows the space of a deleted file only after its next commit."""
+    disk = LoopDisk(box, "btrfs", 1200)
+    volume = Volume.create(box.node(), store=disk.path, options=[("storage.reserve", "0")])
+    healer, mount = mount_as_healer(volume), volume.node.mount(volume.node, "vol")
+    for number in range(40):
+        (healer / f"old{number}").write_bytes(os.urandom(MIB))
+        disk.sync()
+        (healer / f"old{number}").unlink()
+    healer.unmount()
+    wait_for("the copies", lambda: len(kept(volume)) == 40)
+
+    def beyond_margin():
+        disk.sync()
+        return os.statvfs(disk.path).f_bavail * os.statvfs(disk.path).f_frsize - 36 * MIB
+
+    for number in range(30):
+        if beyond_margin() > MIB:
+            allocate(disk.path / f"other{number}", beyond_margin() // 2)
+    for number in range(100):
+        if len(list(volume.brick.glob(".glusterfs/salvage/*"))) < 40:
+            break
+        with open(mount / f"new{number}", "wb", buffering=0) as file:
+            file.write(os.urandom(MIB // 4))
+            os.fsync(file.fileno())
+    assert 30 <= len(kept(volume)) < 40
+
+
 @timeout(300)
 def test_a_rebalance_leaves_nothing_in_salvage(box):
     node = box.node()

@@ -59,7 +59,6 @@ Result<Void> salvage_before_rollback(const Brick& brick, const Gfid& gfid, const
     ranges = {{.offset = 0, .size = length}};
   const auto allocated = static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE;
   const std::uint64_t bytes = std::min(write_ranges::total_size(ranges), allocated);
-  if (bytes > capacity) return fail(Errno::nospc);
   brick.salvage().make_room(bytes);
 
   const Node unfinished = Node::of_name(brick.unlink_dir(), gfid.text() + ".rollback");

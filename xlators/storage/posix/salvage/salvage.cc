@@ -20,6 +20,7 @@ constexpr std::string_view rolled_back_suffix = "-rolled-back";
 constexpr std::uint64_t salvage_percent_max = 5;
 /// This bounds the memory of the index.
 constexpr std::uint64_t salvage_files_max = 1'000'000;
+constexpr std::uint64_t margin_bytes_min = 32 << 20;
 
 std::uint64_t capacity_of(const struct statvfs& disk) {
   return disk.f_blocks * disk.f_frsize / 100 * salvage_percent_max;
@@ -116,7 +117,7 @@ Result<Void> Salvage::admit(const Node& file, const struct stat& st, Entry entry
   if (disk.f_files > 0)
     files_max = std::min<std::uint64_t>(files_max, disk.f_files / (100 / salvage_percent_max));
   entry.allocated_bytes = static_cast<std::uint64_t>(st.st_blocks) * S_BLKSIZE;
-  if (entry.allocated_bytes > bytes_max) return fail(Errno::nospc);
+  if (entry.allocated_bytes > bytes_max && !entry.is_rolled_back) return fail(Errno::nospc);
   const std::lock_guard lock(mutex_);
   // Two copies of one file get different times, which say which is the later.
   while (entries_.lower_bound({entry.removed_s, gfid, 0}) !=
@@ -131,7 +132,10 @@ Result<Void> Salvage::admit(const Node& file, const struct stat& st, Entry entry
   if (struct stat now{}; node(entry).stat(now) == Errno::ok && now.st_nlink > 1)
     return remove(entry);
   reached("salvage: a brick keeps a file that a repair has removed");
-  while (bytes_ > bytes_max || files_ > files_max) evict_oldest();
+  // A rolled-back fragment has the only copy of its data, so it may use all free space.
+  while (bytes_ - rolled_back_bytes_ > bytes_max)
+    evict(*std::ranges::find(entries_, false, &Entry::is_rolled_back));
+  while (files_ > files_max) evict_oldest();
   return Void{};
 }
 
@@ -175,34 +179,52 @@ void Salvage::make_room(std::uint64_t wanted_bytes, const Settings& settings) {
 }
 
 bool Salvage::lacks_room(std::uint64_t wanted_bytes, const Settings& settings) {
-  return lacks(wanted_bytes + settings.reserve_bytes, settings.reserve_percent);
+  return !shortfall(wanted_bytes + settings.reserve_bytes, settings.reserve_percent).is_zero();
 }
 
 /// The margins are for what no request announces: metadata, undo logs, the heal index, the change
 /// journal, and other users of the file system.
-bool Salvage::lacks(std::uint64_t wanted_bytes, double wanted_percent) {
-  constexpr std::uint64_t margin_bytes_min = 32 << 20, margin_inodes = 1024;
+Salvage::Room Salvage::shortfall(std::uint64_t wanted_bytes, double wanted_percent) {
+  constexpr std::uint64_t margin_inodes = 1024;
+  const std::lock_guard lock(freed_mutex_);
   const Result<struct statvfs> disk = measure();
   if (!disk) {
     log_.warning("cannot read the free space: {}", describe(disk.error()));
-    return false;
+    return {};
   }
   const std::uint64_t percent = disk->f_blocks * disk->f_frsize / 100;
-  const std::uint64_t free_bytes = disk->f_bavail * disk->f_frsize;
   const std::uint64_t needed =
       wanted_bytes + std::max(percent, margin_bytes_min) +
       static_cast<std::uint64_t>(wanted_percent * static_cast<double>(percent));
-  return free_bytes < needed || (disk->f_files != 0 && disk->f_favail < margin_inodes);
+  const std::int64_t now_s = now_s_();
+  const std::uint64_t free_bytes = freed_bytes_.total(disk->f_bavail * disk->f_frsize, now_s);
+  const std::uint64_t free_inodes =
+      disk->f_files == 0 ? margin_inodes : freed_inodes_.total(disk->f_favail, now_s);
+  return {.bytes = needed - std::min(needed, free_bytes),
+          .inodes = margin_inodes - std::min(margin_inodes, free_inodes)};
 }
 
 void Salvage::evict_for(std::uint64_t wanted_bytes, double wanted_percent) {
-  std::unique_lock lock(mutex_, std::defer_lock);
-  while (files_ > 0 && lacks(wanted_bytes, wanted_percent)) {
-    if (lock)
-      evict_oldest();
-    else
-      lock.lock();  // its holder may be freeing enough, so the loop measures again
-  }
+  if (files_ == 0 || shortfall(wanted_bytes, wanted_percent).is_zero()) return;
+  const std::lock_guard lock(mutex_);  // its holder may be freeing enough, so this measures again
+  const Room lacking = shortfall(wanted_bytes, wanted_percent);
+  if (lacking.is_zero()) return;
+  std::unique_lock counts(freed_mutex_);
+  const Room shown{.bytes = freed_bytes_.last_shown(), .inodes = freed_inodes_.last_shown()};
+  counts.unlock();
+  const Room held{.bytes = bytes_, .inodes = files_};
+  while (files_ > 0 &&
+         (held.bytes - bytes_ < lacking.bytes || held.inodes - files_ < lacking.inodes))
+    evict_oldest();
+  counts.lock();
+  const bool is_overdue = freed_bytes_.unseen() > margin_bytes_min / 2;
+  freed_bytes_.add(held.bytes - bytes_, shown.bytes, now_s_());
+  freed_inodes_.add(held.inodes - files_, shown.inodes, now_s_());
+  counts.unlock();
+  // Clients must not use up the margin while the space of earlier evictions is still missing.
+  if (const Errno committed = is_overdue ? brick_.commit_metadata() : Errno::ok;
+      committed != Errno::ok)
+    log_.warning("cannot commit the removal of files from salvage: {}", describe(committed));
 }
 
 void Salvage::expire() {
@@ -214,13 +236,12 @@ void Salvage::expire() {
   }
 }
 
-void Salvage::evict_oldest() {
-  const Entry oldest = *entries_.begin();
-  const Result<Void> removed = remove(oldest);
+void Salvage::evict(Entry entry) {
+  const Result<Void> removed = remove(entry);
   if (removed) return;
   log_.error("cannot remove {}/.glusterfs/{}: {}; the next start tries again", brick_.path(),
-             oldest.path(), describe(removed.error()));
-  forget(oldest);
+             entry.path(), describe(removed.error()));
+  forget(entry);
 }
 
 // --- The index ----------------------------------------------------------------------------------
@@ -229,11 +250,14 @@ void Salvage::add(const Entry& entry) {
   const bool is_new = entries_.insert(entry).second;
   invariant(is_new, "a file in salvage replaces no other");
   if (is_new) bytes_ += entry.allocated_bytes;
+  if (is_new && entry.is_rolled_back) rolled_back_bytes_ += entry.allocated_bytes;
   files_ = entries_.size();
 }
 
 void Salvage::forget(const Entry& entry) {
-  if (entries_.erase(entry) > 0) bytes_ -= entry.allocated_bytes;
+  if (entries_.erase(entry) == 0) return;
+  bytes_ -= entry.allocated_bytes;
+  if (entry.is_rolled_back) rolled_back_bytes_ -= entry.allocated_bytes;
   files_ = entries_.size();
 }
 

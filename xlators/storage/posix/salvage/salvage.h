@@ -10,6 +10,7 @@
 #include <set>
 
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/salvage/freed_space.h"
 
 namespace ashlar::posix {
 
@@ -38,7 +39,7 @@ class Salvage {
   Result<Void> load(std::vector<std::string>& spared);
   void set_period(std::int64_t period_s) { period_s_ = period_s; }
   bool is_enabled() const { return period_s_ != 0; }
-  /// The most space that salvage may take.
+  /// The most space that salvage may take, apart from the copies of rolled-back fragments.
   Result<std::uint64_t> capacity_bytes() const;
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t files() const { return files_; }
@@ -47,7 +48,7 @@ class Salvage {
   /// full, the file stays for the caller to remove.
   Result<Void> keep(const Node& file, const Gfid& gfid);
   /// Moves the copy of a fragment here. `changed_s` is the fragment's ctime.
-  /// errors  nospc: it is too large · those of the file system
+  /// errors  those of the file system
   Result<Void> keep_rolled_back(const Node& copy, const Gfid& gfid, std::int64_t changed_s);
   /// Records that a file which is about to enter the unlink directory must be kept. Returns false
   /// if it has no content, or the disk is full.
@@ -77,13 +78,18 @@ class Salvage {
   Result<bool> is_worth_keeping(const Node& file, const struct stat& st) const;
   Result<Void> admit(const Node& file, const struct stat& st, Entry entry);
   Result<struct statvfs> measure() const;
-  bool lacks(std::uint64_t wanted_bytes, double wanted_percent);
+  struct Room {
+    std::uint64_t bytes = 0, inodes = 0;
+    bool is_zero() const { return bytes == 0 && inodes == 0; }
+  };
+  Room shortfall(std::uint64_t wanted_bytes, double wanted_percent);
   void evict_for(std::uint64_t wanted_bytes, double wanted_percent);
   // The caller of these holds `mutex_`.
   void add(const Entry& entry);
   void forget(const Entry& entry);
   Result<Void> remove(const Entry& entry);
-  void evict_oldest();
+  void evict(Entry entry);
+  void evict_oldest() { evict(*entries_.begin()); }
 
   const Brick& brick_;
   const Log& log_;
@@ -93,6 +99,9 @@ class Salvage {
   mutable std::mutex mutex_;
   std::set<Entry> entries_;
   std::atomic<std::uint64_t> bytes_ = 0, files_ = 0;
+  std::uint64_t rolled_back_bytes_ = 0;  ///< A part of `bytes_`.
+  std::mutex freed_mutex_;
+  FreedSpace freed_bytes_, freed_inodes_;
   std::mutex marks_mutex_;
   std::set<Gfid> marks_;
 };
