@@ -40,11 +40,12 @@ struct SyncMark {
   /// The bricks that took no part in the last write or sync; see disperse_keys::left_behind.
   std::optional<std::uint64_t> left_behind = {};
 
-  // Release 0.4.0 and earlier store these instead of a stamp. A mark with neither says that the
-  // fragment is on the disk.
+  // Release 0.4.0 and earlier know no stamp, and judge a fragment by these. They stand beside the
+  // stamp for the sake of a downgrade. A mark with neither says that the fragment is on the disk.
   /// The brick's recovery_keys::token at the first write after `base`; 0 if it was verified.
   std::uint64_t token = 0;
-  /// By the brick's clock, all writes after `base` lie between these times.
+  /// By the brick's clock, the writes after `base` began at the first time. A checkpoint that began
+  /// after the second time has covered them.
   std::uint64_t first_write_s = 0, last_write_s = 0;
   friend bool operator==(const SyncMark&, const SyncMark&) = default;
 
@@ -56,14 +57,15 @@ struct SyncMark {
 
 namespace sync_mark_format {
 
-enum Flag : std::uint8_t {
+enum Flag : std::uint16_t {
   has_base = 1,
   is_synced = 2,
   has_failed = 4,
   is_unreadable = 8,
   is_rolled_back = 16,
-  has_stamp = 32,
-  has_left_behind = 64
+  has_left_behind = 64,
+  has_stamp = 128,
+  has_earlier_writes = 256
 };
 
 inline void put(std::string& out, std::uint64_t number) {
@@ -84,6 +86,10 @@ inline bool take(std::string_view& in, std::uint64_t& number) {
 
 inline bool take(std::string_view& in, SyncPoint& point) {
   return take(in, point.version) && take(in, point.size) && take(in, point.length);
+}
+
+inline bool take(std::string_view& in, WriteStamp& stamp) {
+  return take(in, stamp.generation) && take(in, stamp.epoch);
 }
 
 }  // namespace sync_mark_format
@@ -108,15 +114,17 @@ inline std::string SyncMark::encode() const {
       out, flag(base.has_value(), format::has_base) | flag(synced.has_value(), format::is_synced) |
                flag(has_failed, format::has_failed) | flag(is_unreadable, format::is_unreadable) |
                flag(is_rolled_back && synced, format::is_rolled_back) |
+               flag(left_behind.has_value(), format::has_left_behind) |
                flag(stamp.has_value(), format::has_stamp) |
-               flag(left_behind.has_value(), format::has_left_behind));
-  // Earlier releases take a stamp for times long ago, and ignore what follows the sync points.
-  format::put(out, stamp ? stamp->generation : token);
-  format::put(out, stamp ? stamp->epoch : first_write_s);
-  format::put(out, stamp ? std::uint64_t{stamp->has_earlier_writes} : last_write_s - first_write_s);
+               flag(stamp && stamp->has_earlier_writes, format::has_earlier_writes));
+  for (const std::uint64_t number : {token, first_write_s, last_write_s - first_write_s})
+    format::put(out, number);
   if (base) out += base->encode();
   if (synced) out += synced->encode();
+  // Earlier releases ignore what follows the sync points.
   if (left_behind) format::put(out, *left_behind);
+  if (stamp) format::put(out, stamp->generation);
+  if (stamp) format::put(out, stamp->epoch);
   return out;
 }
 
@@ -129,12 +137,10 @@ inline SyncMark SyncMark::decode(std::string_view bytes) {
       format::take(bytes, mark.first_write_s) && format::take(bytes, mark.last_write_s) &&
       ((flags & format::has_base) == 0 || format::take(bytes, mark.base.emplace())) &&
       ((flags & format::is_synced) == 0 || format::take(bytes, mark.synced.emplace())) &&
-      ((flags & format::has_left_behind) == 0 || format::take(bytes, mark.left_behind.emplace()));
+      ((flags & format::has_left_behind) == 0 || format::take(bytes, mark.left_behind.emplace())) &&
+      ((flags & format::has_stamp) == 0 || format::take(bytes, mark.stamp.emplace()));
   if (!is_valid) return {.base = {}, .synced = {}, .has_failed = true};
-  if ((flags & format::has_stamp) != 0) {
-    mark.stamp = WriteStamp{mark.token, mark.first_write_s, mark.last_write_s != 0};
-    mark.token = mark.first_write_s = mark.last_write_s = 0;
-  }
+  if (mark.stamp) mark.stamp->has_earlier_writes = (flags & format::has_earlier_writes) != 0;
   mark.last_write_s += mark.first_write_s;
   mark.has_failed = (flags & format::has_failed) != 0;
   mark.is_unreadable = (flags & format::is_unreadable) != 0;

@@ -110,6 +110,7 @@ inline constexpr auto table = [] {
       {recovery_keys::begin_period_ipc, "begin period", own_process},
       {recovery_keys::list_recent_ipc, "list recent changes", own_process},
       {recovery_keys::set_epochs_ipc, "set write epochs", own_process},
+      {recovery_keys::sync_fragments_ipc, "sync written fragments", own_process},
       {recovery_keys::trim_recent_ipc, "trim recent changes", heal_daemon},
       {recycle::status_ipc, "recycle bin status", own_process},
       {s3::status_ipc, "gateway status", own_process},

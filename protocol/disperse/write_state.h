@@ -29,7 +29,7 @@ inline bool is_on_disk(WriteState state) {
   return state == WriteState::checkpointed || state == WriteState::barely_checkpointed;
 }
 
-/// Judges a mark of release 0.4.0 or earlier as that release would, since it has nothing but times.
+/// Judges a mark as release 0.4.0 would, after a loss of which the brick knows only the time.
 inline WriteState write_state_by_times(const SyncMark& mark, const WriteEpochs::TimedLoss& loss) {
   if (loss.token != 0 && mark.token == loss.token) return WriteState::checkpointed;
   const bool is_recent = loss.since_s != 0 && mark.last_write_s >= loss.since_s;
@@ -44,6 +44,9 @@ inline WriteState write_state(const SyncMark& mark, const WriteEpochs& epochs) {
     return write_state_by_times(mark, epochs.timed_loss);
   }
   const std::uint64_t epoch = mark.stamp->generation == epochs.generation ? mark.stamp->epoch : 0;
+  // An earlier release has served the brick since this write, and has recorded a loss.
+  if (epoch == 0 && epochs.timed_loss.since_s != 0)
+    return write_state_by_times(mark, epochs.timed_loss);
   if (epoch == epochs.current && !mark.stamp->has_earlier_writes) return WriteState::fresh;
   if (epoch >= epochs.first_unsynced) return WriteState::cached;
   for (const WriteEpochs::Range& range : epochs.lost) {
@@ -69,6 +72,9 @@ inline constexpr std::int64_t reads_write_state = 2;
 /// In the reply, beside `sync_mark`: the WriteState. The reply to an atomic write has it too,
 /// unless it is `fresh`.
 inline constexpr KeyName write_state{"ashlar.write-state"};
+/// In an atomic write, with the value 1: the brick refuses the write unless the earlier writes
+/// since the base are `fresh`. The error then has this key too.
+inline constexpr KeyName only_if_fresh{"ashlar.only-if-fresh"};
 /// In the reply, with the value 1: the brick may have lost even changes that it had synced.
 inline constexpr KeyName unknown_losses{"ashlar.unknown-losses"};
 

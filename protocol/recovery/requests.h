@@ -26,7 +26,12 @@ inline constexpr KeyName daemon_time{"ashlar.daemon-time"};
 
 /// From features/index to storage/posix: `since` has the encoded WriteEpochs, `checkpoint` is
 /// present if the recovery record is stored, and `token` if the brick is unverified.
+/// `unverified_since` has the time for the marks of this epoch, which no past checkpoint exceeds.
 inline constexpr std::uint32_t set_epochs_ipc = 0x41524510;
+/// From features/index to storage/posix: syncs each fragment that was written in an unsynced epoch
+/// before the current one, or else marks it as failed.
+/// errors  nodata: the brick does not know all these fragments · those of the file system
+inline constexpr std::uint32_t sync_fragments_ipc = 0x41524511;
 
 /// Beside `checkpoint`, whose value must then be the brick's token: the cursor before which all
 /// objects are compared, and the estimated time for the rest. The brick stores both, and returns

@@ -201,6 +201,10 @@ int FileSystem::sync_all() {
   if (errors_.write_back != 0) return errors_.write_back;
   if (survived_) return 0;  // the brick is being torn down after a power loss
   if (is_brick_killed) return ECANCELED;
+  if (foreign_errors > 0) {
+    --foreign_errors;
+    return EIO;
+  }
   const OwnCalls own;
   for (auto& [ino, file] : files_) {
     file.durable = content_of(file.fd, std::move(file.durable));

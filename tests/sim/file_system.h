@@ -51,6 +51,8 @@ class FileSystem {
   /// While this is set, syncfs fails: the simulator stops the graph of a killed brick in the normal
   /// way, but a killed process syncs nothing and records no clean stop.
   bool is_brick_killed = false;
+  /// So many calls of syncfs fail next, because of a file that does not belong to the brick.
+  unsigned foreign_errors = 0;
   /// Decides what survives. Later system calls have no effect on it.
   void cut_power();
   /// Replaces the directory with what has survived. The brick must have stopped.

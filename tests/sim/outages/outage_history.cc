@@ -54,6 +54,7 @@ class OutageHistory {
     if (shape_.has_killed_bricks) events.push_back(&OutageHistory::kill_bricks);
     if (shape_.has_small_appends) events.insert(events.end(), 2, &OutageHistory::lose_appends);
     if (shape_.has_small_appends) events.push_back(&OutageHistory::interrupt_appends);
+    if (shape_.has_small_appends) events.push_back(&OutageHistory::interrupt_reading_writer);
     // A brick that is not healed counts as failed, so the other events need a healthy volume.
     if (is_healed_) {
       if (shape_.has_absences) events.insert(events.end(), 2, &OutageHistory::lose_servers);
@@ -62,6 +63,7 @@ class OutageHistory {
         events.push_back(&OutageHistory::alternate_servers);
       if (shape_.has_reverts) events.insert(events.end(), 2, &OutageHistory::revert_servers);
       if (shape_.has_full_disks) events.push_back(&OutageHistory::run_on_full_disks);
+      if (shape_.has_full_disks) events.push_back(&OutageHistory::fail_checkpoints);
       if (shape_.has_full_disks && shape_.is_dispersed())
         events.push_back(&OutageHistory::sync_on_full_disk);
     }
@@ -230,6 +232,42 @@ class OutageHistory {
     cut_all_power();
     application.join();
     restore_power(servers, left_off);
+  }
+
+  /// As above, but the checkpoints are complete before the second write, and so cover the first.
+  void interrupt_reading_writer() {
+    const Servers servers = rack_.running(), left_off = servers_to_leave_off();
+    await_checkpoints();
+    this_fiber::sleep_for(50s);
+    bool is_due = false;
+    Condition changed;
+    const auto wake = [&] {
+      is_due = true;
+      changed.notify_all();
+    };
+    const auto cover_first_write = [&] {
+      await_checkpoints();
+      rack_.commit_journals(servers);
+      reached("a checkpoint covers a write whose lock is still held");
+    };
+    Nursery application;
+    application.spawn([&] {
+      user_.append_while_reading(cover_first_write, wake);
+      wake();
+    });
+    changed.wait_until([&] { return is_due; });
+    this_fiber::sleep_for(draw_time(1));
+    cut_all_power();
+    application.join();
+    restore_power(servers, left_off);
+  }
+
+  /// No data is lost, so no acknowledged change may be undone.
+  void fail_checkpoints() {
+    work(0);
+    rack_.fail_checkpoints(random_.one_in(3) ? any_servers() : rack_.running());
+    reached("checkpoints fail because of a file that belongs to no brick");
+    note_event("failed checkpoints");
   }
 
   void restore_power(Servers servers, const Servers& left_off) {

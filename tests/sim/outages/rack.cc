@@ -91,6 +91,14 @@ void Rack::await_checkpoints() {
   cluster_.trace().add(Trace::fault, "* all running bricks have completed a checkpoint");
 }
 
+void Rack::fail_checkpoints(const Servers& servers) {
+  on_bricks(servers, "fail their next checkpoint", [&](std::size_t brick) {
+    unsigned& errors = cluster_.file_system(brick).foreign_errors;
+    for (errors = 1; errors > 0;) this_fiber::sleep_for(1s);
+    this_fiber::sleep_for(1s);
+  });
+}
+
 // --- Disks and clocks ---------------------------------------------------------------------------
 
 Rack::Snapshots Rack::take_snapshots(const Servers& servers) {

@@ -38,6 +38,8 @@ class Rack {
   void start_bricks(const Servers& servers);
   /// Returns when each running brick has synced its file system, and has had time to record that.
   void await_checkpoints();
+  /// Lets the next checkpoint fail although no data is lost, and returns when it has.
+  void fail_checkpoints(const Servers& servers);
 
   Snapshots take_snapshots(const Servers& servers);
   void revert(const Servers& servers, const Snapshots& snapshots);

@@ -65,6 +65,14 @@ void TreeUser::append_twice(const std::function<void()>& between) {
   after_first_write_ = {};
 }
 
+void TreeUser::append_while_reading(const std::function<void()>& between,
+                                    const std::function<void()>& before_second) {
+  during_reads_ = between;
+  after_reads_ = before_second;
+  syncs_ = false;
+  run(&TreeUser::append_around_reads);
+}
+
 void TreeUser::sync_files() {
   syncs_ = true;
   run(&TreeUser::sync_each_file);
@@ -277,6 +285,28 @@ Result<Void> TreeUser::append_to(const std::string& path, std::size_t count) {
   TRY(const Place place, find(path));
   TRY(const Open::Reply opened, traced("open /" + path, session_->open(place, O_RDWR)));
   return write(opened.fd, place.stat.value_or(Iatt{}).size / PromisedObject::record_bytes, count);
+}
+
+Result<Void> TreeUser::append_around_reads() {
+  TRY(const Place place, find(log_path));
+  TRY(const Open::Reply opened, traced("open the log", session_->open(place, O_RDWR)));
+  const std::size_t end = place.stat.value_or(Iatt{}).size / PromisedObject::record_bytes;
+  // An append that changed the last synced stripe would be synced at the end of the lock.
+  const std::size_t begin = std::min(end + 21, PromisedObject::records_max - 2);
+  TRY_VOID(write(opened.fd, begin, 1));
+  bool is_over = false;
+  Nursery other;
+  other.spawn([&] {
+    during_reads_();
+    is_over = true;
+  });
+  Result<Read::Reply> read = Read::Reply{};
+  for (; read && !is_over; this_fiber::sleep_for(std::chrono::milliseconds(400)))
+    read = session_->send(Read{.fd = opened.fd, .size = 1});
+  other.join();
+  TRY_VOID(traced("read the log", std::move(read)));
+  after_reads_();
+  return write(opened.fd, begin + 1, 1);
 }
 
 /// The range can also lie beyond the end of the file, or in a hole.

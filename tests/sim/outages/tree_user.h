@@ -27,6 +27,10 @@ class TreeUser {
   void append_more();
   /// Does so with two writes on one descriptor, and calls `between` after the first.
   void append_twice(const std::function<void()>& between);
+  /// Appends twice through one descriptor, and reads the file while `between` runs, so that the
+  /// client keeps its lock. Calls `before_second` right before the second append.
+  void append_while_reading(const std::function<void()>& between,
+                            const std::function<void()>& before_second);
   /// Syncs every file, without a change.
   void sync_files();
   /// See inspect_tree().
@@ -66,6 +70,7 @@ class TreeUser {
   Result<Void> append_to_log();
   Result<Void> append_to_last();
   Result<Void> append_to(const std::string& path, std::size_t count);
+  Result<Void> append_around_reads();
   Result<Void> overwrite();
   Result<Void> truncate();
   Result<Void> write(const FdPtr& fd, std::size_t begin, std::size_t count);
@@ -84,7 +89,7 @@ class TreeUser {
   RandomStream random_{0};
   Session* session_ = nullptr;
   bool syncs_ = true;
-  std::function<void()> after_first_write_;
+  std::function<void()> after_first_write_, during_reads_, after_reads_;
   bool has_outdated_path_ = false;
   std::string last_call_;
 };

@@ -34,6 +34,21 @@ ChildSet with_older_writes(const Answers<Write>& answers) {
   return children;
 }
 
+/// The bricks that have refused a write because of keys::only_if_fresh.
+ChildSet awaiting_sync(const Answers<Write>& answers) {
+  ChildSet children;
+  for (const std::size_t child : failed(answers))
+    if (answers[child]->error().xdata.contains(keys::only_if_fresh)) children.add(child);
+  return children;
+}
+
+void add_ranges(Write& op, const std::vector<write_ranges::Range>& ranges) {
+  check(ranges.size() <= write_ranges::count_max, "a group has no more writes than a brick takes");
+  for (std::size_t i = 1; i < ranges.size(); ++i)
+    check(ranges[i - 1].end() <= ranges[i].offset, "the writes of a group share no stripe");
+  op.xdata.set_bytes(write_ranges::list, write_ranges::encode(ranges));
+}
+
 }  // namespace
 
 // --- Reading ------------------------------------------------------------------------------------
@@ -194,9 +209,29 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
   return send(call, held, fd, std::array{&part}, change.size, {});
 }
 
+/// A rollback must not go back beyond a checkpoint, so the file is synced before the first write
+/// that follows one. Only the bricks know of their checkpoints, and refuse that write.
 Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
                                     std::span<const Encoded* const> parts, std::uint64_t size,
                                     const Extras& extras) {
+  // A brick that is being healed takes no part in the rollback of a refused write.
+  Attempt attempt{.only_if_fresh = size > 0 && held.healing().empty()};
+  Result<PrePostReply> reply = send_once(call, held, fd, parts, size, extras, attempt);
+  if (!attempt.needs_sync || size == 0 || !group_.is_quorum(held.members())) return reply;
+  if (reply) {
+    reached("disperse: a file is synced after a write that follows the checkpoint of a brick");
+    (void)held.sync_internally();  // the write stands, and the next fsync reports a disk error
+    return reply;
+  }
+  reached("disperse: a file is synced before a write that follows a checkpoint");
+  TRY_VOID(held.sync_internally());
+  attempt = {};
+  return send_once(call, held, fd, parts, size, extras, attempt);
+}
+
+Result<PrePostReply> StripeIo::send_once(Call& call, HeldLock& held, const FdPtr& fd,
+                                         std::span<const Encoded* const> parts, std::uint64_t size,
+                                         const Extras& extras, Attempt& attempt) {
   if (size > group_.align_up(held.size())) TRY_VOID(truncate_stale_tail(call, held, fd));
   std::vector<write_ranges::Range> ranges;
   ranges.reserve(parts.size());
@@ -225,11 +260,7 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   }
   Call sender = call;
   if (ranges.size() > 1) {
-    check(ranges.size() <= write_ranges::count_max,
-          "a group has no more writes than a brick takes");
-    for (std::size_t i = 1; i < ranges.size(); ++i)
-      check(ranges[i - 1].end() <= ranges[i].offset, "the writes of a group share no stripe");
-    op.xdata.set_bytes(write_ranges::list, write_ranges::encode(ranges));
+    add_ranges(op, ranges);
     // A later connection may lead to a brick that ignores the list, so this is never sent again.
     sender.locks_since = std::min(call.locks_since, group_.lane().now());
   }
@@ -237,23 +268,32 @@ Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
   if (extras.asks_for_room) op.xdata.set_int(quota_keys::room, 1);
   const bool sets_attributes = !extras.setattr.empty() && held.is_complete();
   if (sets_attributes) op.xdata.merge(extras.setattr);
-  Answers<Write> answers = group_.wind_each<Write>(targets, sender, [&](std::size_t child) {
-    Write request = op;
-    for (const Encoded* part : parts) request.data.append(part->fragments.at(child));
-    check(request.data.size() == bytes, "a write is encoded for each of its targets");
-    if (base && members.contains(child)) request.xdata.set_bytes(keys::write_base, base->encode());
-    return request;
-  });
+  const auto send_to = [&](ChildSet children, bool only_if_fresh) {
+    return group_.wind_each<Write>(children, sender, [&](std::size_t child) {
+      Write request = op;
+      for (const Encoded* part : parts) request.data.append(part->fragments.at(child));
+      check(request.data.size() == bytes, "a write is encoded for each of its targets");
+      if (base && members.contains(child))
+        request.xdata.set_bytes(keys::write_base, base->encode());
+      if (base && only_if_fresh) request.xdata.set_int(keys::only_if_fresh, 1);
+      return request;
+    });
+  };
+  Answers<Write> answers = send_to(targets, attempt.only_if_fresh);
+  // Bricks that have accepted the write vouch for it as soon as a checkpoint covers the file.
+  if (const ChildSet few = awaiting_sync(answers);
+      !few.empty() && group_.is_enough(succeeded(answers))) {
+    Answers<Write> repeated = send_to(few, false);
+    for (const std::size_t child : few) answers[child] = std::move(repeated[child]);
+  }
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, size, step);
   if (reply && is_atomic && held.members() != members)
     if (Result<Void> kept = held.keep_last_change(); !kept) reply = std::unexpected(kept.error());
   if (is_atomic) one_step.unlock();
   if (!reply) held.exclude_torn(with_torn_fragment(answers), reply.error());
-  if (reply && size > 0 && with_older_writes(answers).contains(members)) {
-    reached("disperse: a file is synced so that no rollback goes back beyond a checkpoint");
-    (void)held.sync_internally();  // the write stands, and the next fsync reports a disk error
-  }
+  attempt.needs_sync =
+      !(reply ? with_older_writes(answers) & members : awaiting_sync(answers)).empty();
   if (may_differ) held.leave_in_doubt(ChangeType::metadata);
   group_.missed_changes(*held.inode())->add(group_.all() - held.members());
   if (reply)

@@ -62,7 +62,8 @@ class StripeIo {
   /// Writes all `parts` to enough bricks, or none of them, and sets the file's size to `size`.
   /// Several parts must be in ascending order, and need bricks in Group::range_writers(). The
   /// caller holds `held.writing`. Returns the attributes of one fragment before and after.
-  /// cost  1 round trip, and that of HeldLock::base_for_write. Suspends.
+  /// cost  1 round trip, and that of HeldLock::base_for_write; up to 3 more, with a sync, after a
+  ///       checkpoint. Suspends.
   /// errors  notconn: too few bricks are left · the bricks'
   Result<PrePostReply> send(Call& call, HeldLock& held, const FdPtr& fd,
                             std::span<const Encoded* const> parts, std::uint64_t size,
@@ -88,6 +89,13 @@ class StripeIo {
   Result<Void> truncate_stale_tail(Call& call, HeldLock& held, const FdPtr& fd);
 
  private:
+  struct Attempt {
+    bool only_if_fresh = false;  ///< See keys::only_if_fresh.
+    bool needs_sync = false;     ///< The result: a checkpoint has begun since the earlier writes.
+  };
+  Result<PrePostReply> send_once(Call& call, HeldLock& held, const FdPtr& fd,
+                                 std::span<const Encoded* const> parts, std::uint64_t size,
+                                 const Extras& extras, Attempt& attempt);
   Answers<Read> read_fragments(Call& call, HeldLock& held, const Read& op, ChildSet left,
                                std::size_t count, HedgedReads* hedges);
   Result<IoBuf> stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset);

@@ -96,6 +96,8 @@ void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool h
 bool Recovery::announce_epochs() {
   Ipc op{.op = recovery_keys::set_epochs_ipc};
   op.xdata.set_text(recovery_keys::since, record_.epochs.encode());
+  op.xdata.set_int(recovery_keys::unverified_since,
+                   std::max(record_.checkpoint_s, lane_.wall_time().sec));
   if (is_stored_) op.xdata.set_int(recovery_keys::checkpoint, 1);
   if (record_.is_unverified) op.xdata.set_int(recovery_keys::token, record_.token);
   const Shield shield;
@@ -167,9 +169,31 @@ Result<Void> Recovery::sync() {
       settings_.directory, describe(synced));
   become_unverified();
   ++record_.epochs.current;  // the failure may also concern a write during the sync
-  record_.epochs.lose_unsynced();
+  if (sync_written_fragments())
+    record_.epochs.first_unsynced = record_.epochs.current;
+  else
+    record_.epochs.lose_unsynced();
   announce_epochs();
   return fail(synced, {}, "cannot sync the brick's file system");
+}
+
+/// A failed sync of the file system does not tell which files it has concerned, and must not cost
+/// the others their writes. Returns whether each fragment is on the disk or marked. Suspends.
+bool Recovery::sync_written_fragments() {
+  // The kernel does not repeat the error for a process that takes over from this one.
+  RecoveryRecord meanwhile = record_;
+  meanwhile.epochs.lose_unsynced();
+  const Errno stored = offload([&] { return file_.write(meanwhile); }, Priority::low);
+  if (stored != Errno::ok)
+    log_.warning("cannot write {}/recovery: {}", settings_.directory, describe(stored));
+  if (!announce_epochs()) return false;
+  Ipc op{.op = recovery_keys::sync_fragments_ipc};
+  const Shield shield;
+  const Result<Ipc::Reply> synced = settings_.ask_storage(op);
+  if (!synced && synced.error() != Errno::nosys)
+    log_.warning("cannot sync the recently written fragments, so their writes count as lost: {}",
+                 describe(synced.error()));
+  return synced.has_value();
 }
 
 Errno Recovery::store() {

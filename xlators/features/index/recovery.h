@@ -72,6 +72,7 @@ class Recovery {
   bool has_lost_cache(const RecoveryRecord& last);
   void continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed);
   bool announce_epochs();
+  bool sync_written_fragments();
   void discard_outdated_record();
   void become_unverified();
   std::int64_t clock_offset_s() const;

@@ -402,6 +402,7 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Returns nothing if the request is not about the index of recent changes.
   std::optional<Result<Ipc::Reply>> serve_recent(const Ipc& op);
   Result<Ipc::Reply> set_write_epochs(const Dict& xdata);  // fragments/requests.cc
+  Result<Ipc::Reply> sync_written_fragments();
   Result<Ipc::Reply> list_recent(const Dict& request);
   Result<std::vector<Gfid>> find_recent(std::int64_t since_s);
   Result<std::vector<Gfid>> expand_recent(std::span<const Gfid> gfids, std::int64_t since_s,

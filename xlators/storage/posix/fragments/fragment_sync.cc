@@ -47,8 +47,8 @@ bool is_out_of_space(const Result<Void>& outcome) {
 /// A mark that a checkpoint has covered vouches for all bytes of the fragment, and replaced bytes
 /// can reach the disk before the journal does. The new stamp must therefore be durable first. A
 /// first write need not wait, because it replaces only bytes of the base, which the undo log saves.
-Result<Void> store_stamped_mark(const Brick& brick, const Node& file, const SyncMark& old,
-                                SyncMark& mark, bool is_first_write) {
+Result<Void> store_stamped_mark(const Brick& brick, const Gfid& gfid, const Node& file,
+                                const SyncMark& old, SyncMark& mark, bool is_first_write) {
   const auto known = brick.fragment_epochs().get();
   if (!known->is_stored)
     return brick.fail(
@@ -60,8 +60,13 @@ Result<Void> store_stamped_mark(const Brick& brick, const Node& file, const Sync
   // Lost writes keep their stamp, whatever is written after them.
   const bool enters_epoch =
       !is_first_write && !is_current && write_state(old, known->epochs) != WriteState::lost;
-  if (is_first_write || enters_epoch)
+  if (is_first_write || enters_epoch) {
     mark.stamp = WriteStamp{now.generation, now.epoch, enters_epoch};
+    brick.fragment_epochs().record_write(gfid, now.epoch);
+    mark.token = known->token;
+    if (is_first_write) mark.first_write_s = known->time_s;
+    mark.last_write_s = std::max(mark.first_write_s, known->time_s);
+  }
   invariant(!is_on_disk(write_state(mark, known->epochs)), "no checkpoint covers a write to come");
   if (mark == old) return Void{};
   TRY_VOID(store_mark(file, mark));
@@ -136,7 +141,8 @@ std::optional<std::uint64_t> left_behind_in(const Dict& xdata) {
 
 UnsyncedWrite UnsyncedWrite::of(const Dict& xdata) {
   return {.base = SyncPoint::decode(xdata.get_bytes(disperse_keys::write_base)),
-          .left_behind = left_behind_in(xdata)};
+          .left_behind = left_behind_in(xdata),
+          .only_if_fresh = xdata.contains(disperse_keys::only_if_fresh)};
 }
 
 Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
@@ -146,19 +152,25 @@ Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, 
   const SyncMark old = stored.value_or(SyncMark{});
   // Only the writes after a base count. A file that is emptied, or being healed, has none.
   const bool is_first = old.synced || !write.base || write.base != old.base;
+  if (write.only_if_fresh && !is_first &&
+      write_state(old, brick.fragment_epochs().get()->epochs) != WriteState::fresh) {
+    Error refusal = brick.fail(Errno::again, "the earlier writes must be synced first").error();
+    refusal.xdata.set_int(disperse_keys::only_if_fresh, 1);
+    return std::unexpected(std::move(refusal));
+  }
   SyncMark mark = old;
   mark.base = write.base;
   mark.synced.reset();
   mark.left_behind = write.left_behind;
-  TRY_VOID(store_stamped_mark(brick, file, old, mark, is_first));
+  TRY_VOID(store_stamped_mark(brick, gfid, file, old, mark, is_first));
   if (write.base)
     TRY_VOID(brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first));
   return write_state(mark, brick.fragment_epochs().get()->epochs);
 }
 
-Result<Void> renew_stamp(const Brick& brick, const Node& file) {
+Result<Void> renew_stamp(const Brick& brick, const Gfid& gfid, const Node& file) {
   TRY(std::optional<SyncMark> mark, read_sync_mark(file));
-  return mark ? store_stamped_mark(brick, file, SyncMark(*mark), *mark, false) : Void{};
+  return mark ? store_stamped_mark(brick, gfid, file, SyncMark(*mark), *mark, false) : Void{};
 }
 
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks) {
@@ -245,10 +257,16 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
   const auto target = point(disperse_keys::roll_back);
   const auto version = xdata.get_int(disperse_keys::new_version);
   if (!target || !version) return fail(Errno::inval, {}, "the request names no valid sync point");
-  // Without the rollback, not even the synced data could be read.
-  if (const Result<Void> kept = salvage_before_rollback(brick, gfid, file, *target); !kept)
-    log.error("salvage cannot keep the unsynced data of <gfid:{}>, which is rolled back: {}",
-              gfid.text(), describe(kept.error()));
+  const Result<Void> kept = salvage_before_rollback(brick, gfid, file, *target);
+  // A disk can stay full for long, and without the rollback not even the synced data can be read.
+  if (is_out_of_space(kept)) {
+    log.error("the disk has no room to keep the unsynced data of <gfid:{}>, which is rolled back",
+              gfid.text());
+  } else if (!kept) {
+    return fail(Errno::io, {},
+                "the fragment is not rolled back, because salvage cannot keep its unsynced data (" +
+                    describe(kept.error()) + "); check the disk, or set storage.salvage-time to 0");
+  }
   return roll_fragment_back(brick, gfid, file, mark, *target, static_cast<std::uint64_t>(*version),
                             sync);
 }

@@ -19,6 +19,7 @@ namespace ashlar::posix {
 struct UnsyncedWrite {
   std::optional<SyncPoint> base;  ///< Empty: the client names none, so no rollback is possible.
   std::optional<std::uint64_t> left_behind;
+  bool only_if_fresh = false;  ///< See disperse_keys::only_if_fresh.
   static UnsyncedWrite of(const Dict& xdata);
 };
 
@@ -32,12 +33,13 @@ Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 /// replaced. Returns the state of all writes since the base.
 /// cost  1 syscall, and 2 for the first write; 1 commit of the journal if the unsynced writes began
 ///       in an earlier epoch; see also UndoLogs::save
-/// errors  nospc: the brick cannot write its recovery record · those of the file system
+/// errors  nospc: the brick cannot write its recovery record · again: see `only_if_fresh` · those
+///         of the file system
 Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, const Node& file,
                                           const UnsyncedWrite& write,
                                           std::span<const write_ranges::Range> ranges);
 /// Before the rollback of such a write, which changes the data too. cost and errors  as above
-Result<Void> renew_stamp(const Brick& brick, const Node& file);
+Result<Void> renew_stamp(const Brick& brick, const Gfid& gfid, const Node& file);
 /// Records that these bricks have missed the last write, unless a sync has followed it.
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks);
 /// Before the data version rises without a write: if the fragment is on the disk, records its

@@ -252,7 +252,7 @@ Errno roll_back_change(const Brick& brick, const Gfid& gfid, const Node& node,
     struct stat st{};
     if (const Errno found = node.stat(st); found != Errno::ok) return found;
     if (std::cmp_less(st.st_size, record->length)) return Errno::nodata;
-    if (const Result<Void> stamped = renew_stamp(brick, node); !stamped)
+    if (const Result<Void> stamped = renew_stamp(brick, gfid, node); !stamped)
       return stamped.error().code;
     const Descriptor file = open_file(brick, gfid);
     outcome = file ? roll_back_data({brick, gfid, Node::of_fd(file.get())}, node, *record, saved)

@@ -1,13 +1,17 @@
 // Serves the requests of cluster/disperse that come with an xattrop, and receives the write epochs.
 #include "xlators/storage/posix/fragments/requests.h"
 
+#include <fcntl.h>
+
 #include <mutex>
 #include <sstream>
 
+#include "core/reached.h"
 #include "protocol/disperse/left_behind.h"
 #include "protocol/disperse/write_state.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/fops/gone.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 
@@ -116,11 +120,37 @@ Result<Ipc::Reply> Posix::set_write_epochs(const Dict& xdata) {
   std::istringstream words(std::string(xdata.get_text(recovery_keys::since).value_or("")));
   std::optional<WriteEpochs> epochs = WriteEpochs::decode(words);
   if (!epochs) return raise(Errno::inval, "the request has no valid write epochs");
-  brick_->fragment_epochs().set(
-      {.epochs = *std::move(epochs),
-       .is_stored = xdata.contains(recovery_keys::checkpoint),
-       .token = static_cast<std::uint64_t>(xdata.get_int(recovery_keys::token).value_or(0))});
+  const auto number = [&](KeyName key) {
+    return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
+  };
+  brick_->fragment_epochs().set({.epochs = *std::move(epochs),
+                                 .is_stored = xdata.contains(recovery_keys::checkpoint),
+                                 .token = number(recovery_keys::token),
+                                 .time_s = number(recovery_keys::unverified_since)});
   std::exchange(stamped_changes_, std::make_unique<Gate>())->close();
+  return Ipc::Reply{};
+}
+
+/// cost  1 sync for each fragment, and 2 if that fails. Suspends.
+Result<Ipc::Reply> Posix::sync_written_fragments() {
+  const std::optional<std::set<Gfid>> written = brick_->fragment_epochs().written();
+  if (!written) return raise(Errno::nodata, "an earlier process has left unsynced writes");
+  for (const Gfid& gfid : *written) {
+    const InodePtr inode = inodes().intern(gfid, S_IFREG);
+    const FdPtr fd = Fd::anonymous(inode, O_RDWR);
+    const Result<Fsync::Reply> synced = sync_file(Call{}, fd, false);
+    if (synced || is_gone(synced)) continue;
+    Target target(*this, inode);
+    TRY_VOID(offload([&]() -> Result<Void> {
+      const std::lock_guard lock(target.object().update);
+      TRY_VOID(target.resolve());
+      if (!has_unsynced_fragment_writes(*brick_, target.node())) return Void{};
+      return mark_fragment_failed(target.node());
+    }));
+    TRY_VOID(sync_file(Call{}, fd, false));  // makes the mark durable
+  }
+  if (!written->empty())
+    reached("brick: fragments are synced one by one after a failed checkpoint");
   return Ipc::Reply{};
 }
 

@@ -167,6 +167,7 @@ Result<Ipc::Reply> Posix::list_recent(const Dict& request) {
 std::optional<Result<Ipc::Reply>> Posix::serve_recent(const Ipc& op) {
   if (op.op == recovery_keys::list_recent_ipc) return list_recent(op.xdata);
   if (op.op == recovery_keys::set_epochs_ipc) return set_write_epochs(op.xdata);
+  if (op.op == recovery_keys::sync_fragments_ipc) return sync_written_fragments();
   if (op.op == recovery_keys::begin_period_ipc) {
     recent_->begin_period();
     changed_files_.begin_checkpoint();

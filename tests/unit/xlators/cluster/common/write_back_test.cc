@@ -27,6 +27,7 @@ std::set<int> unreported;
 std::function<void()> on_failure;
 /// The inode number of a file that cannot be read until it has been synced, or 0.
 ino_t unreadable_file = 0;
+bool does_syncfs_fail = false;
 
 ino_t inode_number(int fd) {
   struct stat st{};
@@ -65,6 +66,10 @@ extern "C" {
 }
 [[gnu::visibility("default")]] int fsync(int fd) { return sync_or_fail(fd); }
 [[gnu::visibility("default")]] int fdatasync(int fildes) { return sync_or_fail(fildes); }
+[[gnu::visibility("default")]] int syncfs(int /*fd*/) noexcept {
+  errno = EIO;
+  return does_syncfs_fail ? -1 : 0;
+}
 [[gnu::visibility("default")]] int close(int fd) {
   if (!unreported.empty()) unreported.erase(fd);
   return static_cast<int>(::syscall(SYS_close, fd));
@@ -167,6 +172,23 @@ class WriteBackTest : public GroupTest {
       with(plan, body);
   }
 };
+
+TEST_F(WriteBackTest, AFailedCheckpointCostsOnlyTheFragmentsWhoseWriteBackHasFailed) {
+  for (const std::size_t damaged : {0U, 1U, 2U})
+    with({.redundancy = 1}, [damaged](WriteBackScene& scene) {
+      scene.append();
+      make_file(scene.writer, "intact", scene.content);
+      for (std::size_t brick = 0; brick < damaged; ++brick) scene.fail_next_sync_on(brick);
+      does_syncfs_fail = true;
+      this_fiber::sleep_for(70s);
+      does_syncfs_fail = false;
+      for (std::size_t brick = 0; brick < scene.group.size(); ++brick) scene.group.cut_power(brick);
+      scene.group.start_all();
+      GroupTest::settle();
+      EXPECT_TRUE(scene.other.content("intact") == scene.content) << damaged;
+      EXPECT_TRUE(scene.other.content("f") == (damaged < 2 ? scene.content : "")) << damaged;
+    });
+}
 
 TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt) {
   for (const std::size_t brick : {0U, 1U})

@@ -49,7 +49,7 @@ TEST(WriteEpochs, FitInTheRecordAndNeverMergeLosses) {
                         .synced = {},
                         .stamp = WriteStamp{read.generation, epoch},
                         .left_behind = 0};
-    EXPECT_LE(mark.encode().size(), 13U);
+    EXPECT_LE(mark.encode().size(), 16U);
     EXPECT_EQ(SyncMark::decode(mark.encode()), mark);
     return write_state(mark, read);
   };
@@ -148,6 +148,87 @@ TEST_F(WriteEpochsTest, AWriterThatKeepsItsLockLosesNothingFromBeforeACheckpoint
     scene.stop_client();
     group.start_all();
     EXPECT_TRUE(read_anew(group).value_or("").starts_with(scene.content));
+  }));
+}
+
+TEST_F(WriteEpochsTest, NoWriteExtendsTheUnsyncedWritesThatACheckpointHasCovered) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"eager-lock-timeout", "60"}});
+    this_fiber::sleep_for(48s);
+    scene.content = scene.write(9216, 300);
+    this_fiber::sleep_for(15s);
+    // The power fails before the client can sync the file.
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail(Fsync::name, brick, Errno::notconn);
+    (void)scene.client.write(scene.fd, 9516, noise(300));
+    scene.cut_power_of_all();
+    scene.stop_client();
+    group.start_all();
+    EXPECT_TRUE(read_anew(group).value_or("").starts_with(scene.content));
+  }));
+}
+
+TEST_F(WriteEpochsTest, AWriteSurvivesWhenEachBrickHasCoveredItAtAnotherTime) {
+  for (const std::size_t late_bricks : {1U, 2U, 3U})
+    REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
+      this_fiber::sleep_for(10s);
+      for (std::size_t brick = 0; brick < late_bricks; ++brick) group.stop(brick);
+      group.start_all();
+      Scene scene(group, {{"eager-lock-timeout", "60"}});
+      this_fiber::sleep_for(44s);
+      scene.content = scene.write(10240, 300);
+      this_fiber::sleep_for(10s);  // the other bricks make their checkpoints
+      scene.write(10540, 300);
+      this_fiber::sleep_for(10s);
+      scene.cut_power_of_all();
+      scene.stop_client();
+      group.start_all();
+      EXPECT_TRUE(read_anew(group).value_or("").starts_with(scene.content)) << late_bricks;
+    }));
+}
+
+/// Release 0.4.0 suspects a fragment whose time is not before the checkpoint, unless its mark has
+/// the brick's token.
+TEST_F(WriteEpochsTest, TheTimesInAMarkLeadAnEarlierReleaseToTheSameFragments) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    make_file(scene.client, "covered", scene.content);
+    this_fiber::sleep_for(70s);
+    make_file(scene.client, "lost", scene.content);
+    scene.cut_power_of_all();
+    group.start_all();
+    settle();
+    make_file(scene.client, "later", scene.content);
+    const RecoveryRecord record = read_recovery_record(AT_FDCWD, scene.path(0, record_name).c_str())
+                                      .value_or(RecoveryRecord{});
+    for (const std::string name : {"covered", "lost", "later"}) {
+      const SyncMark mark =
+          SyncMark::decode(Image::of(scene.path(0, name)).xattrs["trusted.ec.synced"]);
+      EXPECT_EQ(std::cmp_not_equal(mark.token, record.token) &&
+                    std::cmp_greater_equal(mark.last_write_s, record.checkpoint_s),
+                name == "lost")
+          << name;
+    }
+  }));
+}
+
+TEST_F(WriteEpochsTest, ARollbackWaitsUntilSalvageCanKeepTheFragment) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    scene.write(9216, 3000);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    const Image before = Image::of(scene.path(1));
+    group.start_all();
+    for (std::size_t brick = 0; brick < group.size(); ++brick) {
+      std::filesystem::remove(scene.path(brick, ".glusterfs/salvage"));
+      std::filesystem::create_symlink("/dev/null", scene.path(brick, ".glusterfs/salvage"));
+    }
+    EXPECT_FALSE(read_anew(group));
+    EXPECT_TRUE(Image::of(scene.path(1)).data == before.data);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      std::filesystem::remove(scene.path(brick, ".glusterfs/salvage"));
+    EXPECT_TRUE(read_anew(group) == scene.content);
   }));
 }
 
