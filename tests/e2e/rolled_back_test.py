@@ -82,4 +82,5 @@ def test_salvage_keeps_rolled_back_fragments_beyond_its_usual_share_of_the_disk(
     salvage = ("volume", "salvage", volume.name)
     gfid = re.findall(r"^(\S+) .*\(rolled back\)$", node.gluster(*salvage, "list").stdout, re.MULTILINE)[0]
     restored = re.findall(r"lost\+found/\S+", node.gluster(*salvage, "restore", gfid).stdout)[0]
+    node.gluster("volume", "check", volume.name, "repair", "min-age", "0")
     assert (node.mount(node, volume.name).path / restored).read_bytes() == data

@@ -20,7 +20,6 @@ constexpr std::string_view rolled_back_suffix = "-rolled-back";
 constexpr std::uint64_t salvage_percent_max = 5;
 /// This bounds the memory of the index.
 constexpr std::uint64_t salvage_files_max = 1'000'000;
-constexpr std::uint64_t margin_bytes_min = 32 << 20;
 
 std::uint64_t capacity_of(const struct statvfs& disk) {
   return disk.f_blocks * disk.f_frsize / 100 * salvage_percent_max;
@@ -185,7 +184,7 @@ bool Salvage::lacks_room(std::uint64_t wanted_bytes, const Settings& settings) {
 /// The margins are for what no request announces: metadata, undo logs, the heal index, the change
 /// journal, and other users of the file system.
 Salvage::Room Salvage::shortfall(std::uint64_t wanted_bytes, double wanted_percent) {
-  constexpr std::uint64_t margin_inodes = 1024;
+  constexpr std::uint64_t margin_bytes_min = 32 << 20, margin_inodes = 1024;
   const std::lock_guard lock(freed_mutex_);
   const Result<struct statvfs> disk = measure();
   if (!disk) {
@@ -193,13 +192,16 @@ Salvage::Room Salvage::shortfall(std::uint64_t wanted_bytes, double wanted_perce
     return {};
   }
   const std::uint64_t percent = disk->f_blocks * disk->f_frsize / 100;
+  const std::uint64_t margin = std::max(percent, margin_bytes_min);
   const std::uint64_t needed =
-      wanted_bytes + std::max(percent, margin_bytes_min) +
+      wanted_bytes + margin +
       static_cast<std::uint64_t>(wanted_percent * static_cast<double>(percent));
   const std::int64_t now_s = now_s_();
-  const std::uint64_t free_bytes = freed_bytes_.total(disk->f_bavail * disk->f_frsize, now_s);
+  const std::uint64_t free_bytes =
+      freed_bytes_.total(disk->f_bavail * disk->f_frsize, margin / 2, now_s);
   const std::uint64_t free_inodes =
-      disk->f_files == 0 ? margin_inodes : freed_inodes_.total(disk->f_favail, now_s);
+      disk->f_files == 0 ? margin_inodes
+                         : freed_inodes_.total(disk->f_favail, margin_inodes / 2, now_s);
   return {.bytes = needed - std::min(needed, free_bytes),
           .inodes = margin_inodes - std::min(margin_inodes, free_inodes)};
 }
@@ -217,13 +219,12 @@ void Salvage::evict_for(std::uint64_t wanted_bytes, double wanted_percent) {
          (held.bytes - bytes_ < lacking.bytes || held.inodes - files_ < lacking.inodes))
     evict_oldest();
   counts.lock();
-  const bool is_overdue = freed_bytes_.unseen() > margin_bytes_min / 2;
   freed_bytes_.add(held.bytes - bytes_, shown.bytes, now_s_());
   freed_inodes_.add(held.inodes - files_, shown.inodes, now_s_());
   counts.unlock();
-  // Clients must not use up the margin while the space of earlier evictions is still missing.
-  if (const Errno committed = is_overdue ? brick_.commit_metadata() : Errno::ok;
-      committed != Errno::ok)
+  // Most file systems show the space at once, and the caller's write would hide that.
+  if (shortfall(wanted_bytes, wanted_percent).is_zero()) return;
+  if (const Errno committed = brick_.commit_metadata(); committed != Errno::ok)
     log_.warning("cannot commit the removal of files from salvage: {}", describe(committed));
 }
 
