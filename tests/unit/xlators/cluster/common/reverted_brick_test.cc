@@ -152,7 +152,8 @@ TEST_F(RevertedBrickTest, APeerSoonKnowsAHigherCountThanAnySnapshotOfTheMemoryHa
   with({}, [&] {
     const auto daemon = start_daemon(*group);
     const Result<std::string> first = read_file(index_file(0, "peer-counts"));
-    while (read_file(index_file(0, "peer-counts")) == first.value()) this_fiber::sleep_for(1s);
+    for (int i = 0; i < 100 && read_file(index_file(0, "peer-counts")) == first.value(); ++i)
+      this_fiber::sleep_for(1s);
     this_fiber::sleep_for(5s);  // the next renewal is almost a minute away
     const Result<std::string> stored = read_file(index_file(0, "peer-counts"));
     const auto count = [&](std::size_t brick, std::size_t peer, KeyName key) {
