@@ -43,7 +43,7 @@ std::string digest_of_key(X509* certificate) {
 }
 
 std::string common_name(X509* certificate) {
-  X509_NAME* const subject = X509_get_subject_name(certificate);
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
   const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (at < 0) return "";
   unsigned char* text = nullptr;
@@ -63,12 +63,16 @@ CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key) {
   // Trust is in the key; a clock that is wrong, or a long life, must not end it.
   ASN1_TIME_set_string(X509_getm_notBefore(certificate.get()), "19700101000000Z");
   ASN1_TIME_set_string(X509_getm_notAfter(certificate.get()), "99991231235959Z");
-  X509_NAME* const subject = X509_get_subject_name(certificate.get());
-  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+  const std::unique_ptr<X509_NAME, Freed<X509_NAME, X509_NAME_free>> subject(X509_NAME_new());
+  if (subject == nullptr) return nullptr;
+  // OpenSSL refuses a name of more than 64 characters, and the subject is then empty.
+  X509_NAME_add_entry_by_txt(subject.get(), "CN", MBSTRING_UTF8,
                              reinterpret_cast<const unsigned char*>(name.data()),
                              static_cast<int>(name.size()), -1, 0);
-  X509_set_issuer_name(certificate.get(), subject);
-  X509_set_pubkey(certificate.get(), key);
+  if (X509_set_subject_name(certificate.get(), subject.get()) != 1 ||
+      X509_set_issuer_name(certificate.get(), subject.get()) != 1 ||
+      X509_set_pubkey(certificate.get(), key) != 1)
+    return nullptr;
   return certificate;
 }
 
