@@ -5,8 +5,10 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <sys/stat.h>
 
 #include <optional>
+#include <sstream>
 
 #include "core/files.h"
 #include "rpc/tls/openssl.h"
@@ -38,6 +40,16 @@ struct CredentialParts {
   tls::CertificatePtr own, authority;
   tls::KeyPtr key;
 };
+
+/// Undoes what shells and editors do to the text: UTF-16, a byte order mark, and indentation. PEM
+/// is ASCII, so its characters are the bytes from 1 to 127 in each of these encodings.
+std::string plain_pem(std::string text) {
+  std::erase_if(text, [](char byte) { return byte == 0 || (byte & 0x80) != 0; });
+  std::string plain;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines >> std::ws, line);) plain += line + '\n';
+  return plain;
+}
 
 /// Returns nothing unless all parts are present and belong together.
 std::optional<CredentialParts> parse_credential(const std::string& text) {
@@ -115,13 +127,21 @@ Result<Void> use_credential(ssl_ctx_st* context, const std::string& path) {
   const auto refuse = [&](std::string_view why) {
     return fail(Errno::acces, "tls", fmt::format("the credential {} {}", path, why));
   };
+  // Opening a pipe would wait for a writer, and a credential is read again for later connections.
+  if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && !S_ISREG(status.st_mode))
+    return refuse("cannot be read, because it is not a regular file");
   const Result<std::string> text = read_file(path, bytes_max);
   if (!text && text.error() == Errno::noent)
     return refuse("is missing; check the path, or create it with 'gluster volume authorize'");
-  if (!text && text.error() != Errno::fbig)
+  if (!text && text.error() == Errno::fbig)
+    return refuse(fmt::format(
+        "is larger than the limit of {} KiB; it must hold only the output of 'gluster volume "
+        "authorize'",
+        bytes_max >> 10));
+  if (!text)
     return refuse(fmt::format("cannot be read ({}); it must be a file that this user may read",
                               describe(text.error().code)));
-  const std::optional<CredentialParts> parts = parse_credential(text.value_or(""));
+  const std::optional<CredentialParts> parts = parse_credential(plain_pem(*text));
   if (!parts)
     return refuse("is damaged; it must hold the whole output of 'gluster volume authorize'");
   if (SSL_CTX_use_certificate(context, parts->own.get()) != 1 ||

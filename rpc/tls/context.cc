@@ -51,6 +51,8 @@ int record_refused_name(int is_good, X509_STORE_CTX* store) {
 }
 
 Result<Void> check_readable(const std::string& path) {
+  if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && S_ISFIFO(status.st_mode))
+    return fail(Errno::inval, "tls", fmt::format("cannot read {}: it is a pipe", path));
   if (::access(path.c_str(), R_OK) == 0) return Void{};
   return fail(Errno::inval, "tls", fmt::format("cannot read {}: {}", path, std::strerror(errno)));
 }
@@ -166,6 +168,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   made->is_credential_ = rules.is_credential;
+  made->key_records_max_ = rules.key_records_max;
   TRY_VOID(rules.is_credential ? use_credential(context, files.certificate) : made->use_files());
   TRY_VOID(rules.serves_https ? made->use_https_rules() : made->use_rules(rules));
   made->own_key_ = tls::digest_of_key(SSL_CTX_get0_certificate(context));
@@ -271,6 +274,8 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
     seen_.clear();  // so that the next attempt reports the reason again
     if (rules_.serves_https || rules_.is_credential)
       return fail(Errno::acces, "tls", loaded.error().detail);
+    if (!rules_.purpose.empty())
+      return fail(Errno::acces, "tls", loaded.error().detail + "; " + rules_.purpose);
     return fail(
         Errno::acces, "tls",
         loaded.error().detail +

@@ -1,6 +1,7 @@
 // The certificate that one side of a TLS connection presents, and the peers that it trusts.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -20,6 +21,9 @@ struct TlsFiles {
 
 /// What a connection must fulfil.
 struct TlsRules {
+  /// RFC 8446, section 5.5, permits about 2^24.5 records under one key of AES-GCM.
+  static constexpr std::uint32_t key_records_default = 1 << 23;
+
   /// The peer's certificate must be valid and signed by one of the authorities, or be listed among
   /// them. Otherwise any will do, and the caller looks at its key.
   bool needs_authority = false;
@@ -37,6 +41,11 @@ struct TlsRules {
   bool serves_https = false;
   /// The file of the certificate is a credential (authority.h), and no other file is read.
   bool is_credential = false;
+  /// A connection in TLS 1.3 changes the key with which it sends after this many records.
+  std::uint32_t key_records_max = key_records_default;
+  /// The sentence that explains why the files are needed, if they cannot be loaded; empty: the
+  /// volume's options ask for them.
+  std::string purpose = {};
 };
 
 /// A new key (P-256) and a certificate for it that it signs itself. Both as PEM text. Blocks.
@@ -78,6 +87,7 @@ class TlsContext {
   bool needs_authority_ = false;
   bool serves_https_ = false;
   bool is_credential_ = false;
+  std::uint32_t key_records_max_ = TlsRules::key_records_default;
 };
 
 /// The certificate that this host shows as a client and as a brick, from files that may be renewed

@@ -3,7 +3,7 @@
 
 namespace ashlar {
 
-std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options) {
+std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options, std::string purpose) {
   if (!options.is_enabled) return {};
   // GlusterFS documents the value NULL for switching revocation checks off.
   const std::string revocations = options.revocations == "NULL" ? "" : options.revocations;
@@ -14,7 +14,9 @@ std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options) {
                                                    .depth_max = options.depth_max,
                                                    .revocations = revocations,
                                                    .ciphers = options.ciphers,
-                                                   .curves = options.curves});
+                                                   .curves = options.curves,
+                                                   .key_records_max = options.key_records_max,
+                                                   .purpose = std::move(purpose)});
 }
 
 }  // namespace ashlar

@@ -15,6 +15,7 @@ struct TlsOptions {
   std::string certificate, key, authorities, revocations;
   int depth_max = 1;
   std::string ciphers, curves, dh_parameters;
+  std::uint32_t key_records_max = TlsRules::key_records_default;
   bool operator==(const TlsOptions&) const = default;
 
   static constexpr auto keys = std::tuple{
@@ -43,10 +44,14 @@ struct TlsOptions {
       ashlar::key("transport.socket.ssl-dh-param", &TlsOptions::dh_parameters,
                   "Without effect: TLS 1.3 has its own groups")
           .also("ssl-dh-param"),
+      ashlar::key("ashlar.ssl-key-records", &TlsOptions::key_records_max,
+                  "For tests: records after which a connection changes its key")
+          .range(1, TlsRules::key_records_default),
   };
 };
 
 /// Returns the credentials for new connections; null when TLS is off.
-std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options);
+/// purpose  see TlsRules::purpose
+std::shared_ptr<TlsCredentials> credentials_of(const TlsOptions& options, std::string purpose = {});
 
 }  // namespace ashlar

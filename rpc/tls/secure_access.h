@@ -16,8 +16,10 @@ inline constexpr char secure_access_directory[] = "/var/lib/glusterd";
 bool has_secure_access(const std::string& directory = secure_access_directory);
 
 /// Returns the credentials for management connections; null if the file is missing. The file may
-/// contain the line "option transport.socket.ssl-cert-depth N". Suspends.
+/// contain lines of the form "option KEY VALUE" with the keys of TlsOptions. Suspends.
+/// named  the files that the process uses for bricks. They apply if the file names no others and
+///        the default files are missing, because a host may have separate ones for glusterd.
 std::shared_ptr<TlsCredentials> management_credentials(
-    const std::string& directory = secure_access_directory);
+    const std::string& directory = secure_access_directory, const TlsFiles& named = {});
 
 }  // namespace ashlar

@@ -305,6 +305,7 @@ Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::si
     skip -= at;
     while (at < piece.iov_len && done < batch_bytes) {
       ERR_clear_error();
+      TRY_VOID(count_record());
       std::size_t written = 0;
       if (SSL_write_ex(session_, static_cast<const char*>(piece.iov_base) + at,
                        std::min(piece.iov_len - at, record_bytes), &written) != 1)
@@ -314,6 +315,19 @@ Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::si
     }
   }
   return done;
+}
+
+// Each side limits the use of its own key, so the peer is not asked to change its key too. OpenSSL
+// sends the message with the next write. TLS 1.2, which only HTTPS accepts, has no such message.
+Result<Void> TlsTransport::count_record() {
+  if (key_records_ >= context_->key_records_max_ && SSL_version(session_) == TLS1_3_VERSION &&
+      SSL_is_init_finished(session_) == 1) {
+    if (SSL_key_update(session_, SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
+      return std::unexpected(trouble());
+    key_records_ = 0;
+  }
+  ++key_records_;
+  return Void{};
 }
 
 void TlsTransport::shut_down() {

@@ -71,6 +71,8 @@ class TlsTransport final : public Transport, private TransferIo {
   Result<bool> flush();
   /// Encrypts what comes after the first `skip` bytes, up to batch_bytes of it. Gives how much.
   Result<std::size_t> encrypt(std::span<const iovec> pieces, std::size_t skip);
+  /// Counts the record that is about to be encrypted, and changes the key first if that is due.
+  Result<Void> count_record();
   /// Decrypts what has been received, and returns how much. Sets broken_ or has_ended_ if the
   /// stream ends after that.
   std::size_t decrypt(std::span<const iovec> into);
@@ -90,7 +92,8 @@ class TlsTransport final : public Transport, private TransferIo {
   ssl_st* const session_;
   TlsBuffers buffers_;
   std::size_t owed_ = 0;  // the caller's bytes that are encrypted, and not reported as sent yet
-  std::string refused_;   // whose certificate did not pass
+  std::uint32_t key_records_ = 0;  // sent under the current key
+  std::string refused_;            // whose certificate did not pass
   std::optional<Error> broken_;
   bool has_heard_ = false, has_ended_ = false;
   std::string peer_key_;

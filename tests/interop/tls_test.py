@@ -1,5 +1,7 @@
 """Clients and bricks of both products with each other over TLS."""
 
+import os
+
 from lib import trees
 from lib.certificates import Authority
 from lib.credentials import authorize
@@ -39,6 +41,20 @@ def test_our_client_on_their_brick_and_their_glusterd(box):
 
 def test_their_client_on_our_brick_and_our_glusterd(box):
     check(box, box.ours, box.theirs, True)
+
+
+def test_their_brick_follows_our_changes_of_the_key(box):
+    authority, server, client = Authority(box), box.node(box.theirs, glusterd=False), box.node(box.ours, glusterd=False)
+    for node in (server, client):
+        authority.equip(node)
+    server.start_glusterd()
+    volume = Volume.create(server, options=ON)
+    mount = client.mount(server, volume.name, "xlator-option=*-client-*.ashlar.ssl-key-records=3")
+    data = os.urandom(4 << 20)
+    (mount / "file").write_bytes(data)
+    for number in range(20):
+        (mount / str(number)).write_text("text")
+    assert (volume.brick / "file").read_bytes() == data and "disconnected" not in mount.log()
 
 
 def test_their_client_uses_a_credential_as_its_three_files(box):

@@ -2,10 +2,15 @@
 
 #include <gtest/gtest.h>
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
+#include "core/files.h"
 #include "core/real_lane.h"
 #include "core/sync.h"
 #include "rpc/tls/openssl.h"
@@ -27,7 +32,8 @@ class Tls : public testing::Test {
     const std::string base = directory_ + "/" + name;
     std::ofstream(base + ".pem") << made->certificate;
     std::ofstream(base + ".key") << made->key;
-    const auto context = TlsContext::load({.certificate = base + ".pem", .key = base + ".key"});
+    const auto context =
+        TlsContext::load({.certificate = base + ".pem", .key = base + ".key"}, rules_);
     EXPECT_TRUE(context) << context.error().detail;
     return *context;
   }
@@ -59,6 +65,7 @@ class Tls : public testing::Test {
   }
 
   std::string directory_;
+  TlsRules rules_;
 };
 
 TEST_F(Tls, CarriesMoreThanASocketHolds) {
@@ -86,6 +93,75 @@ TEST_F(Tls, CarriesMoreThanASocketHolds) {
         }
       });
   EXPECT_TRUE(received == sent);
+}
+
+// The server is OpenSSL's own, which reports each message of the protocol that it receives.
+TEST_F(Tls, ChangesItsKeyAfterTheLimitOfRecords) {
+  rules_.key_records_max = 10;
+  identity("server");
+  const std::unique_ptr<SSL_CTX, tls::Freed<SSL_CTX, SSL_CTX_free>> context(
+      SSL_CTX_new(TLS_server_method()));
+  SSL_CTX_use_certificate_chain_file(context.get(), (directory_ + "/server.pem").c_str());
+  SSL_CTX_use_PrivateKey_file(context.get(), (directory_ + "/server.key").c_str(),
+                              SSL_FILETYPE_PEM);
+  SSL_CTX_set_num_tickets(context.get(), 0);
+  int updates = 0;
+  SSL_CTX_set_msg_callback(
+      context.get(), [](int, int, int type, const void* message, std::size_t, SSL*, void* count) {
+        if (type == SSL3_RT_HANDSHAKE && *static_cast<const char*>(message) == SSL3_MT_KEY_UPDATE)
+          ++*static_cast<int*>(count);
+      });
+  SSL_CTX_set_msg_callback_arg(context.get(), &updates);
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  const std::string path = directory_ + "/socket";
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  const Descriptor listener(::socket(AF_UNIX, SOCK_STREAM, 0));
+  ASSERT_EQ(::bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+  ASSERT_EQ(::listen(listener.get(), 1), 0);
+  std::string sent, received;
+  std::thread server([&] {
+    const Descriptor socket(::accept(listener.get(), nullptr, nullptr));
+    const std::unique_ptr<SSL, tls::Freed<SSL, SSL_free>> session(SSL_new(context.get()));
+    SSL_set_fd(session.get(), socket.get());
+    SSL_set_accept_state(session.get());
+    for (char byte = 0; SSL_read(session.get(), &byte, 1) == 1;) received += byte;
+  });
+  RealLane lane;
+  lane.spawn([&] {
+    auto below = connect_transport(lane, Endpoint::unix_socket(path), {});
+    auto transport = TlsTransport::start(Side::client, *std::move(below), identity("client"));
+    for (char byte = 1; transport && byte <= 45; ++byte) {
+      const iovec piece{.iov_base = &byte, .iov_len = 1};
+      EXPECT_EQ((*transport)->try_send({&piece, 1}).value_or(0), 1u);
+      sent += byte;
+    }
+    if (transport) (*transport)->shut_down();
+    lane.stop();
+  });
+  lane.run();
+  server.join();
+  EXPECT_EQ(received.size(), 45u);
+  EXPECT_EQ(received, sent);
+  EXPECT_EQ(updates, 4);
+}
+
+TEST_F(Tls, BothSidesChangeTheirKeysWhileTheyTalk) {
+  rules_.key_records_max = 2;
+  const auto bounce = [](TlsTransport& transport, bool begins) {
+    for (int round = 0; round < 20; ++round) {
+      int number = round;
+      const iovec piece{.iov_base = &number, .iov_len = sizeof number};
+      if ((round % 2 == 0) == begins) {
+        ASSERT_EQ(transport.try_send({&piece, 1}).value_or(0), sizeof number);
+        continue;
+      }
+      number = -1;
+      ASSERT_EQ(transport.receive({&piece, 1}).value_or(0), sizeof number);
+      EXPECT_EQ(number, round);
+    }
+  };
+  talk([&](TlsTransport& transport) { bounce(transport, false); },
+       [&](TlsTransport& transport) { bounce(transport, true); });
 }
 
 TEST_F(Tls, EachSideKnowsTheOthersKeyAndOneSecret) {
