@@ -39,25 +39,38 @@ std::unexpected<Error> failed(Errno code, const char* what, const Endpoint& endp
       fmt::format("cannot {} {}{}{}", what, describe(endpoint), why.empty() ? "" : ": ", why));
 }
 
-/// A lost message is resent after 67 ms, and the link fails after six retries. A count of 7 would
-/// mean no limit.
-void set_retry_limits(rdma_cm_id* id, rdma_conn_param& parameters) {
-  std::uint8_t ack_timeout = 14;
+/// The link fails after this many retries of a message. Some devices take 7 for no limit.
+constexpr std::uint8_t retries_max = 6;
+
+/// Returns n such that the device resends a message after 4.096 us * 2^n. The interval is constant,
+/// so it must be long enough for the last retry to follow the outage that TCP would survive with
+/// these options. A gap in a stream is repaired at once; only a lost last packet waits so long.
+std::uint8_t ack_timeout_for(const TransportOptions& options) {
+  const int outage_default_s = TransportOptions{}.user_timeout_s;
+  const std::int64_t outage_s = options.user_timeout_s > 0 ? options.user_timeout_s
+                                : options.outage_s > 0     ? options.outage_s
+                                                           : outage_default_s;
+  std::uint8_t exponent = 14;
+  while ((std::int64_t{4096} << exponent) * retries_max < outage_s * 1'000'000'000) ++exponent;
+  return exponent;
+}
+
+void set_retry_limits(rdma_cm_id* id, std::uint8_t ack_timeout, rdma_conn_param& parameters) {
   // iWARP leaves it to TCP, and refuses.
   [[maybe_unused]] const int set = ::rdma_set_option(id, RDMA_OPTION_ID, RDMA_OPTION_ID_ACK_TIMEOUT,
                                                      &ack_timeout, sizeof ack_timeout);
-  parameters.retry_count = 6;
+  parameters.retry_count = retries_max;
   parameters.rnr_retry_count = 6;
 }
 
 /// Some devices let RDMA reads wait for ever unless their number is given.
-rdma_conn_param parameters_of(const VerbsCard& card, const Offer& offer) {
+rdma_conn_param parameters_of(const VerbsCard& card, const Offer& offer, std::uint8_t ack_timeout) {
   rdma_conn_param parameters{};
   parameters.private_data = &offer;
   parameters.private_data_len = sizeof offer;
   parameters.responder_resources = card.device().fetches_served();
   parameters.initiator_depth = card.device().fetches_made();
-  set_retry_limits(card.id(), parameters);
+  set_retry_limits(card.id(), ack_timeout, parameters);
   return parameters;
 }
 
@@ -135,7 +148,7 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
   TRY_VOID(await(lane, channel, RDMA_CM_EVENT_ROUTE_RESOLVED, endpoint, deadline));
   TRY(std::unique_ptr<VerbsCard> card, VerbsCard::make(lane, {std::move(channel), std::move(id)}));
   const Offer offer;
-  rdma_conn_param parameters = parameters_of(*card, offer);
+  rdma_conn_param parameters = parameters_of(*card, offer, ack_timeout_for(options));
   if (::rdma_connect(card->id(), &parameters) != 0)
     return failed(last_errno(), "connect to", endpoint);
   TRY_VOID(await(lane, card->channel(), RDMA_CM_EVENT_ESTABLISHED, endpoint, deadline));
@@ -158,12 +171,14 @@ Result<std::unique_ptr<Transport>> connect(RealLane& lane, const Endpoint& endpo
 
 class RdmaListener final : public Listener {
  public:
-  RdmaListener(RealLane& lane, Endpoint endpoint, CmChannel channel, std::vector<CmId> ids)
+  RdmaListener(RealLane& lane, Endpoint endpoint, CmChannel channel, std::vector<CmId> ids,
+               std::uint8_t ack_timeout)
       : Listener(std::move(endpoint)),
         lane_(lane),
         log_("rdma"),
         channel_(std::move(channel)),
-        ids_(std::move(ids)) {}
+        ids_(std::move(ids)),
+        ack_timeout_(ack_timeout) {}
 
   Result<std::unique_ptr<Transport>> accept() override {
     for (;;) {
@@ -188,7 +203,7 @@ class RdmaListener final : public Listener {
     TRY(std::unique_ptr<VerbsCard> card,
         VerbsCard::make(lane_, {std::move(channel), std::move(id)}));
     const Offer offer;
-    rdma_conn_param parameters = parameters_of(*card, offer);
+    rdma_conn_param parameters = parameters_of(*card, offer, ack_timeout_);
     parameters.responder_resources =
         std::min(parameters.responder_resources, event.responder_resources);
     parameters.initiator_depth = std::min(parameters.initiator_depth, event.initiator_depth);
@@ -200,6 +215,7 @@ class RdmaListener final : public Listener {
   const Log log_;
   CmChannel channel_;
   std::vector<CmId> ids_;
+  const std::uint8_t ack_timeout_;
 };
 
 Result<CmId> listen_at(const CmChannel& channel, SocketAddress address, const Endpoint& endpoint,
@@ -238,7 +254,8 @@ Result<std::unique_ptr<Listener>> listen(RealLane& lane, const Endpoint& endpoin
   }
   // One address family is enough: many hosts have only one.
   if (ids.empty()) return std::unexpected(std::move(reason));
-  return std::make_unique<RdmaListener>(lane, std::move(bound), std::move(channel), std::move(ids));
+  return std::make_unique<RdmaListener>(lane, std::move(bound), std::move(channel), std::move(ids),
+                                        ack_timeout_for(options));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@ give it a machine of its own.
 import os
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
 from lib import rdma, workloads
@@ -19,9 +20,9 @@ RDMA = True
 _FAR = "xlator-option=*-client-*.ashlar.near-reads=off"
 
 
-def _mounted(box, transport="rdma", options=""):
+def _mounted(box, transport="rdma", options="", volume_options=()):
     node = box.node()
-    volume = Volume.create(node, form=("transport", transport))
+    volume = Volume.create(node, form=("transport", transport), options=volume_options)
     mount = node.mount(node, volume.name, ",".join(filter(None, [_FAR, options])))
     return volume, mount
 
@@ -32,8 +33,8 @@ def _peers(volume, mount):
     return [line for line in dump.splitlines() if line.startswith("peer=")]
 
 
-def _work(box, kind, transport="rdma"):
-    volume, mount = _mounted(box, transport)
+def _work(box, kind, volume_options=()):
+    volume, mount = _mounted(box, volume_options=volume_options)
     folder = mount / "work"
     folder.mkdir()
     workload = kind(box, [mount])
@@ -93,7 +94,7 @@ def test_fio_while_packets_are_lost(box):
     interface = rdma.links()[0].interface
     run(["tc", "qdisc", "add", "dev", interface, "root", "netem", "loss", "1%"])
     try:
-        _work(box, workloads.Fio)
+        _work(box, workloads.Fio, (("client.tcp-user-timeout", "1"), ("server.tcp-user-timeout", "1")))
     finally:
         run(["tc", "qdisc", "del", "dev", interface, "root"])
 
@@ -131,6 +132,43 @@ def test_a_cut_link_is_noticed_and_comes_back(box):
         run(["tc", "qdisc", "del", "dev", interface, "root"])
     assert write.wait(120) == 0
     assert (mount / "after").read_text() == "after\n"
+
+
+def _copy_through_an_outage(box, form, bricks):
+    node = box.node()
+    volume = Volume.create(node, form=(*form, "transport", "rdma"), bricks=bricks)
+    mount = node.mount(node, volume.name, _FAR)
+    volume.wait_for_bricks(mount, bricks)
+    data = os.urandom(4 << 20)
+    interface = rdma.links()[0].interface
+    # The copy gets its second half only during the outage, so it cannot have ended before.
+    copy = subprocess.Popen(["dd", f"of={mount / 'file'}", "bs=128k", "iflag=fullblock", "conv=fsync"],
+                            stdin=subprocess.PIPE, stderr=subprocess.PIPE)
+    copy.stdin.write(data[:2 << 20])
+    run(["tc", "qdisc", "add", "dev", interface, "root", "netem", "loss", "100%"])
+    with ThreadPoolExecutor() as threads:
+        try:
+            rest = threads.submit(copy.communicate, data[2 << 20:], 300)
+            time.sleep(10)
+            has_waited = not rest.done()
+        finally:
+            run(["tc", "qdisc", "del", "dev", interface, "root"])
+        errors = rest.result()[1]
+    assert copy.returncode == 0, errors
+    assert has_waited, "the outage must concern the copy"
+    assert "retry counter" not in mount.log(), mount.log()
+    mount.drop_caches()
+    assert (mount / "file").read_bytes() == data
+
+
+@timeout(900)
+def test_a_copy_to_replica_3_survives_ten_seconds_without_packets(box):
+    _copy_through_an_outage(box, ("replica", "3"), 3)
+
+
+@timeout(900)
+def test_a_copy_to_4_plus_2_survives_ten_seconds_without_packets(box):
+    _copy_through_an_outage(box, ("disperse", "6", "redundancy", "2"), 6)
 
 
 @timeout(900)
