@@ -17,6 +17,7 @@
 #include "protocol/credentials/admission.h"
 #include "protocol/mount/epoch_keys.h"
 #include "protocol/mount/getspec_keys.h"
+#include "rpc/tls/options.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/brick_place.h"
 #include "volfiles/text_file.h"
@@ -69,6 +70,16 @@ std::vector<std::string> snapd_hosts(const GraphSpec& spec, const Arguments& arg
         host != one.options.end() && std::ranges::count(hosts, host->second) == 0)
       hosts.push_back(host->second);
   return hosts;
+}
+
+/// The TLS files that --xlator-option names. The translators are not known before the volfile is.
+TlsFiles tls_files_in(const Arguments& arguments) {
+  OptionMap given;
+  for (const XlatorOverride& override : arguments.overrides) given[override.key] = override.value;
+  // The translators report an invalid value.
+  const TlsOptions options = load_options<TlsOptions>(given, "glusterfs").value_or(TlsOptions{});
+  return {
+      .certificate = options.certificate, .key = options.key, .authorities = options.authorities};
 }
 
 bool has_pattern(std::string_view name) {
@@ -233,7 +244,9 @@ Result<std::string> VolfileSource::first() {
     return offload([&] { return read_volfile_text(arguments_.volfile); });
   RpcClient::Hooks hooks;
   hooks.find = [this]() -> Result<Endpoint> {
-    client_->transport_options().tls = credential_ ? credential_ : management_credentials();
+    client_->transport_options().tls =
+        credential_ ? credential_
+                    : management_credentials(secure_access_directory, tls_files_in(arguments_));
     server_ = next_server();
     return server_;
   };
@@ -259,11 +272,17 @@ Result<std::string> VolfileSource::first() {
   if (is_refused_) return std::unexpected(last_error_);
   const std::string within = fmt::format(
       " within {} seconds", std::chrono::duration_cast<std::chrono::seconds>(wait).count());
-  return fail(last_error_.code, "glusterfs",
-              fmt::format("no server gave the volfile of \"{}\"{}; the last one tried: {}; is "
-                          "glusterd running there, and is its port open?",
-                          arguments_.volfile_id, tries_once_ ? "" : within,
-                          last_error_.detail.empty() ? "it did not answer" : last_error_.detail));
+  std::string hint = "; is glusterd running there, and is its port open?";
+  if (last_error_ == Errno::acces && last_error_.origin == "tls")
+    hint = credential_ || last_error_.detail.contains("secure-access")
+               ? ""
+               : fmt::format("; this connection uses TLS because {}/secure-access exists",
+                             secure_access_directory);
+  return fail(
+      last_error_.code, "glusterfs",
+      fmt::format("no server gave the volfile of \"{}\"{}; the last one tried: {}{}",
+                  arguments_.volfile_id, tries_once_ ? "" : within,
+                  last_error_.detail.empty() ? "it did not answer" : last_error_.detail, hint));
 }
 
 Result<Void> VolfileSource::fetch(Connection& connection) {
@@ -425,9 +444,17 @@ void VolfileSource::stop() {
 }
 
 void find_default_credential(Arguments& arguments) {
-  if (const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
-      id && arguments.credential.empty())
-    arguments.credential = admission::find_credential(id->volume);
+  find_default_credential(arguments, servers_of(arguments));
+}
+
+void find_default_credential(Arguments& arguments, const std::vector<Endpoint>& servers) {
+  const Result<VolfileId> id = parse_volfile_id(arguments.volfile_id);
+  if (!id) return;
+  // Several pools can have a volume of this name.
+  for (const Endpoint& server : servers)
+    if (arguments.credential.empty() && !server.host.empty())
+      arguments.credential = admission::find_credential(server.host + '.' + id->volume);
+  if (arguments.credential.empty()) arguments.credential = admission::find_credential(id->volume);
 }
 
 Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string& source_name,

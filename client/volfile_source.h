@@ -113,8 +113,10 @@ class VolfileSource {
 };
 
 /// Gives a mount or a libgfapi program without a credential that of its volume in the default
-/// directory, if there is one. Blocks briefly.
+/// directory, if there is one: SERVER.VOLNAME.pem, or else VOLNAME.pem. Blocks briefly.
 void find_default_credential(Arguments& arguments);
+/// As above, with these servers instead of the arguments'.
+void find_default_credential(Arguments& arguments, const std::vector<Endpoint>& servers);
 
 /// Returns the graph that a volfile describes, with the implicit translators added and the command
 /// line's overrides applied.

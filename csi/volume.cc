@@ -35,8 +35,9 @@ Outcome<std::shared_ptr<Volume>> Volume::open(const std::vector<std::string>& se
   if (error == EACCES)
     return refuse(Code::unavailable,
                   fmt::format("the driver has no valid credential for volume {0}, and its log says "
-                              "why; put {0}.pem into the Secret that credentials.secretName names",
-                              name));
+                              "why; put {0}.pem into the Secret that credentials.secretName names, "
+                              "or {1}.{0}.pem if another pool has a volume of that name",
+                              name, servers.empty() ? "SERVER" : servers.front()));
   if (error == ENOTCONN)
     return refuse(Code::unavailable, fmt::format("cannot reach volume {} through {}; check that "
                                                  "glusterd runs there and that port 24007 is open",

@@ -150,7 +150,7 @@ Result<Void> Instance::write_statedump() {
 // --- Init and fini ------------------------------------------------------------------------------
 
 Result<std::unique_ptr<Session>> Instance::begin_session() {
-  find_default_credential(arguments_);
+  find_default_credential(arguments_, servers_);
   auto session = std::make_unique<Session>();
   const Result<Void> up = session->thread.run([&]() -> Result<Void> {
     const auto listener = [this, callbacks = &session->callbacks](const Event& event) {

@@ -42,6 +42,7 @@ snapshots:
 
 credentials:
   # For secured pools: a Secret in the release's namespace with the key VOLNAME.pem for each volume.
+  # If several pools have a volume of that name, the key is SERVER.VOLNAME.pem, with one of the pool's servers.
   secretName: ""
 
 tls:
