@@ -9,6 +9,7 @@
 
 #include "client/implicit_xlators.h"
 #include "client/places.h"
+#include "client/unreachable_bricks.h"
 #include "core/check.h"
 #include "core/exit_cause.h"
 #include "glusterfsd/statedump_directory.h"
@@ -33,6 +34,20 @@ std::uint16_t listen_port_of(const GraphSpec& spec) {
           return static_cast<std::uint16_t>(*port);
   }
   return 0;
+}
+
+bool is_from_mount_helper(const Arguments& arguments) {
+  return arguments.process_name == "fuse" || arguments.process_name.starts_with("fuse.");
+}
+
+/// A set without a quorum answers a lookup of the root, but no stat. The mount helper would then
+/// remove the mount, and could not name the cause. Suspends.
+Result<Void> check_root(Graph& graph) {
+  Call call;
+  Stat stat{.loc = Loc::of(graph.inodes().root())};
+  const Result<Stat::Reply> seen = graph.top().fop(call, stat);
+  if (seen || seen.error() != Errno::notconn) return Void{};
+  return std::unexpected(seen.error());
 }
 
 std::string statedump_prefix(const Arguments& arguments) {
@@ -141,7 +156,9 @@ Result<Void> Service::mount() {
   std::optional<Succession>& succession = origin_.succession;
   if (succession) TRY_VOID(succession->await_bricks(graph));
   bridge_ = std::make_unique<FuseBridge>(lane_, options);
-  TRY_VOID(bridge_->use(graph));
+  Result<Void> usable = bridge_->use(graph);
+  if (usable && !succession && is_from_mount_helper(arguments_)) usable = check_root(graph);
+  if (!usable) return std::unexpected(with_unreachable_bricks(usable.error(), graph));
   if (succession) {
     TRY(StateFiles files, succession->take_over(*bridge_, [this] { return ending_; }));
     log_.info("this process has taken over {}", origin_.description.mount_point);

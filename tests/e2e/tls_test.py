@@ -202,3 +202,25 @@ def test_copies_heal_over_tls(box):
     write_secret(mount, "file")
     volume.node.gluster("volume", "start", volume.name, "force")
     wait_for("the healed copy", lambda: (volume.bricks[2] / "file").read_bytes() == SECRET * 1000, timeout_s=60)
+
+
+def test_management_connections_use_the_files_that_a_client_names(box):
+    authority, server, client = Authority(box), box.node(glusterd=False), box.node(glusterd=False)
+    authority.equip(server)
+    for node in (server, client):
+        (node.state / "secure-access").touch()
+    server.start_glusterd()
+    Volume.create(server, options=ON)
+    files = {"own-cert": box.scratch / "own.pem", "private-key": box.scratch / "own.key", "ca-list": authority.certificate}
+    for key, text in zip(files, authority.issue(client.name)):
+        files[key].write_text(text)
+    said = refusal(lambda: client.mount(server, "vol"))
+    assert "secure-access requires" in said and "option ssl-own-cert" in said, said
+    assert "client.ssl" not in said and "port open" not in said, said
+    named = ",".join(f"xlator-option=*-client-*.transport.socket.ssl-{key}={path}" for key, path in files.items())
+    (client.mount(server, "vol", named) / "file").write_text("text")
+
+    Authority(box, "other").equip(client)
+    assert "secure-access" in refusal(lambda: client.mount(server, "vol", named)), "the default files take precedence"
+    (client.state / "secure-access").write_text("".join(f"option ssl-{key} {path}\n" for key, path in files.items()))
+    assert (client.mount(server, "vol", named) / "file").read_text() == "text"

@@ -9,6 +9,7 @@
 
 #include "client/libgfapi/instance/open_file.h"
 #include "client/places.h"
+#include "client/unreachable_bricks.h"
 #include "protocol/caller_flags.h"
 #include "protocol/fops/gone.h"
 #include "xlators/mount/front/handover.h"
@@ -69,12 +70,14 @@ Result<Void> Volume::bring_up() {
   TRY_VOID(follower_.start(*std::move(text), source_.pinned_id()));
   const Result<VolfileFollower::Bricks> bricks = follower_.connect(source_);
   if (!bricks) return fail(Errno::io, "gfapi", bricks.error().detail);
-  if (*bricks == VolfileFollower::Bricks::down)
-    return fail(Errno::io, "gfapi",
-                fmt::format("no brick of volume {} can be reached; is it started (gluster volume "
-                            "status)?",
-                            arguments_.volfile_id));
-  TRY_VOID(follower_.look_up_root(*follower_.graph()));
+  const Result<Void> has_root =
+      *bricks == VolfileFollower::Bricks::down
+          ? fail(Errno::io, "gfapi",
+                 fmt::format("no brick of volume {} can be reached; is it started?",
+                             arguments_.volfile_id))
+          : follower_.look_up_root(*follower_.graph());
+  if (!has_root)
+    return std::unexpected(with_unreachable_bricks(has_root.error(), *follower_.graph()));
   use_ = std::make_unique<front::GraphUse>();
   use_->graph = follower_.graph();
   follower_.follow(source_);

@@ -247,7 +247,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::size_t searches_ = 0;  ///< For the brick's host, since the last connection.
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
-  std::string why_lost_ = "the first attempt is under way";
+  std::string why_lost_ = "no answer yet";
+  std::string dialed_;  ///< HOST:PORT of the brick or of its glusterd, in the latest attempt.
   /// The latest ones that any brick has reported.
   generation::Generation newest_generation_, overdue_generation_;
   /// The latest one that a handshake has reported. Other clients have not waited for this one.

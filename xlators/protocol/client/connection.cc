@@ -201,8 +201,10 @@ Result<ConnectionPtr> ProtocolClient::usable(const Call& call) {
 }
 
 std::unexpected<Error> ProtocolClient::not_connected() const {
-  return raise(Errno::notconn, fmt::format("brick {}:{} is not connected: {}", options_.remote_host,
-                                           options_.remote_subvolume, why_lost_));
+  const std::string trying = why_lost_.contains(dialed_) ? "" : "; trying " + dialed_;
+  return raise(Errno::notconn,
+               fmt::format("brick {}:{} is not connected: {}{}", options_.remote_host,
+                           options_.remote_subvolume, why_lost_, trying));
 }
 
 std::unexpected<Error> ProtocolClient::too_many_attempts(std::string_view fop,
@@ -225,6 +227,7 @@ Result<Endpoint> ProtocolClient::find_brick() {
     TRY(brick, ask_any_glusterd());
   }
   if (options_.transport_type == "rdma") brick.kind = Endpoint::Kind::rdma;
+  dialed_ = describe(brick);
   return brick;
 }
 
@@ -247,6 +250,7 @@ Result<Endpoint> ProtocolClient::ask_any_glusterd() {
 /// name with the suffix ".rdma".
 Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
   Endpoint brick = glusterd;
+  dialed_ = describe(glusterd);
   const bool is_rdma = options_.transport_type == "rdma";
   const std::string name_there = options_.remote_subvolume + (is_rdma ? ".rdma" : "");
   auto ask = [&](Connection& connection) -> Result<Void> {
@@ -268,7 +272,10 @@ Result<Endpoint> ProtocolClient::ask_glusterd(const Endpoint& glusterd) {
     return Void{};
   };
   TransportOptions options = transport_options();
-  options.tls = credential_ ? credential_ : management_credentials();
+  options.tls = credential_
+                    ? credential_
+                    : management_credentials(secure_access_directory,
+                                             {tls_.certificate, tls_.key, tls_.authorities});
   if (!options_.other_hosts.empty()) options.connect_timeout = std::chrono::seconds(5);
   TRY_VOID(with_connection(lane(), glusterd, options, {}, name() + "-portmap", ask));
   return brick;
