@@ -195,8 +195,9 @@ Result<Void> set_logger(Arguments&, const std::string& value) {
   return Void{};
 }
 
-Result<Void> set_local_time(Arguments&, const std::string&) {
-  log_sink::set_uses_local_time(true);
+Result<Void> set_local_time(Arguments&, const std::string& value) {
+  TRY(const bool is_on, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
+  log_sink::set_uses_local_time(is_on);
   return Void{};
 }
 
@@ -224,11 +225,11 @@ Result<Void> check_secure_management(Arguments&, const std::string& value) {
 }
 
 std::vector<Row> restart_rows() {
-  constexpr int none = no_argument, one = required_argument;
+  constexpr int one = required_argument, maybe = optional_argument;
   return {
-      {"supervise", 0, none, "", "Start a new client if the mount's client crashes",
-       [](Arguments& a, const std::string&) -> Result<Void> {
-         a.is_supervised = true;
+      {"supervise", 0, maybe, "BOOL", "Start a new client if the mount's client crashes",
+       [](Arguments& a, const std::string& v) -> Result<Void> {
+         TRY(a.is_supervised, v.empty() ? Result<bool>(true) : option_text::parse_bool(v));
          return Void{};
        }},
       {"restart", 0, one, "MOUNT-POINT", "Take a mount over from its client, without unmounting",
@@ -279,10 +280,10 @@ const std::vector<Row>& rows() {
       {"debug", 0, none, "", "Foreground, log level DEBUG, log to the console", set_debug},
       {"oom-score-adj", 0, one, "INTEGER", "Set oom_score_adj of the process",
        text(&Arguments::oom_score_adj)},
-      {"acl", 0, none, "", "POSIX ACL support", flag(&MountOptions::acl)},
-      {"selinux", 0, none, "", "SELinux labels", flag(&MountOptions::selinux)},
-      {"capability", 0, none, "", "File capabilities", flag(&MountOptions::capability)},
-      {"aux-gfid-mount", 0, none, "", "Access by gfid through .gfid",
+      {"acl", 0, maybe, "BOOL", "POSIX ACL support", flag(&MountOptions::acl)},
+      {"selinux", 0, maybe, "BOOL", "SELinux labels", flag(&MountOptions::selinux)},
+      {"capability", 0, maybe, "BOOL", "File capabilities", flag(&MountOptions::capability)},
+      {"aux-gfid-mount", 0, maybe, "BOOL", "Access by gfid through .gfid",
        flag(&MountOptions::aux_gfid_mount)},
       {"enable-ino32", 0, maybe, "BOOL", "32-bit inode numbers", flag(&MountOptions::enable_ino32)},
       {"fopen-keep-cache", 0, maybe, "BOOL|auto",
@@ -295,9 +296,10 @@ const std::vector<Row>& rows() {
       {"read-only", 0, none, "", "Mount read-only", flag(&MountOptions::read_only)},
       {"immutable", 0, maybe, "BOOL", "Open the files of a read-only mount without a request",
        flag(&MountOptions::immutable)},
-      {"idmap", 0, none, "", "Allow ID-mapped mounts; implies --acl", flag(&MountOptions::idmap)},
-      {"nfs-export", 0, none, "", "File handles that last", flag(&MountOptions::nfs_export)},
-      {"resolve-gids", 0, none, "", "Groups from the user database",
+      {"idmap", 0, maybe, "BOOL", "Allow ID-mapped mounts; implies --acl",
+       flag(&MountOptions::idmap)},
+      {"nfs-export", 0, maybe, "BOOL", "File handles that last", flag(&MountOptions::nfs_export)},
+      {"resolve-gids", 0, maybe, "BOOL", "Groups from the user database",
        flag(&MountOptions::resolve_gids)},
       {"use-readdirp", 0, maybe, "BOOL", "Read directories with attributes",
        flag(&MountOptions::use_readdirp)},
@@ -342,7 +344,7 @@ const std::vector<Row>& rows() {
       {"io-engine", 0, maybe, "ENGINE", "", no_effect("io-engine", "chosen by measurement")},
       {"event-history", 0, maybe, "BOOL", "", no_effect("event-history", "not kept")},
       {"mac-compat", 0, maybe, "BOOL", "", no_effect("mac-compat", "Linux only")},
-      {"localtime-logging", 0, none, "", "Log in local time instead of UTC", set_local_time},
+      {"localtime-logging", 0, maybe, "BOOL", "Log in local time instead of UTC", set_local_time},
       {"log-format", 0, one, "FORMAT", "", no_effect("log-format", "one format")},
       {"logger", 0, one, "LOGGER", "gluster-log (the log file) or syslog", set_logger},
       {"log-buf-size", 0, one, "N", "", no_effect("log-buf-size", "lines are written at once")},
@@ -491,9 +493,10 @@ Result<Void> check_together(const Arguments& arguments, const std::set<std::stri
   return Void{};
 }
 
-}  // namespace
-
-Result<Arguments> parse_arguments(int argc, char** argv) {
+/// Calls `visit` for each option, with its value or null. It leaves `optind` at the first other
+/// word. Returns false if the command line asks for help.
+Result<bool> for_each_option(int argc, char** argv,
+                             const std::function<Result<Void>(const Row&, const char*)>& visit) {
   std::vector<option> longs;
   std::string shorts = "?h";
   constexpr int long_only = 256;
@@ -505,22 +508,51 @@ Result<Arguments> parse_arguments(int argc, char** argv) {
   longs.push_back({"help", no_argument, nullptr, 'h'});
   longs.push_back({});
 
-  Arguments arguments;
-  std::set<std::string_view> given;
   optind = 0;  // makes glibc reset its parser state
   for (int got; (got = getopt_long(argc, argv, shorts.c_str(), longs.data(), nullptr)) != -1;) {
     // getopt_long also returns '?' for an unknown option.
-    if (got == 'h' || (got == '?' && std::string_view(argv[optind - 1]) == "-?")) {
-      arguments.answer = help_text(argv[0]);
-      return arguments;
-    }
+    if (got == 'h' || (got == '?' && std::string_view(argv[optind - 1]) == "-?")) return false;
     auto row = got >= long_only ? all_rows().begin() + (got - long_only)
                                 : std::ranges::find_if(
                                       all_rows(), [&](const Row& r) { return r.letter == got; });
     if (got == '?' || row == all_rows().end())
       return fail(Errno::inval, {}, fmt::format("see {} --help for what it understands", argv[0]));
-    TRY_VOID(apply(*row, arguments, optarg));
-    given.insert(row->name);
+    TRY_VOID(visit(*row, optarg));
+  }
+  return true;
+}
+
+}  // namespace
+
+Result<std::vector<GivenOption>> list_options(std::vector<std::string> words) {
+  std::vector<char*> pointers;
+  pointers.reserve(words.size() + 1);
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  std::vector<GivenOption> options;
+  const auto add = [&](const Row& row, const char* given) -> Result<Void> {
+    std::string value = given ? given : "";
+    if (row.argument == optional_argument)
+      if (const Result<bool> is_on = option_text::parse_bool(value.empty() ? "on" : value))
+        value = *is_on ? "on" : "off";
+    options.push_back({row.name, std::move(value)});
+    return Void{};
+  };
+  TRY_VOID(for_each_option(static_cast<int>(words.size()), pointers.data(), add));
+  return options;
+}
+
+Result<Arguments> parse_arguments(int argc, char** argv) {
+  Arguments arguments;
+  std::set<std::string_view> given;
+  const auto use = [&](const Row& row, const char* value) {
+    given.insert(row.name);
+    return apply(row, arguments, value);
+  };
+  TRY(const bool wants_to_run, for_each_option(argc, argv, use));
+  if (!wants_to_run) {
+    arguments.answer = help_text(argv[0]);
+    return arguments;
   }
   if (optind + 1 < argc)
     return fail(Errno::inval, {},

@@ -19,6 +19,7 @@
 #include "core/io_slabs.h"
 #include "core/log_writer.h"
 #include "glusterfsd/command_line.h"
+#include "glusterfsd/restart/remount.h"
 #include "glusterfsd/restart/supervisor.h"
 #include "glusterfsd/service.h"
 #include "protocol/mount/message.h"
@@ -173,6 +174,7 @@ int serve(const Arguments& arguments, Service::Origin& origin, StartReport& repo
 
 int run(int argc, char** argv) {
   const std::vector<std::string> command_line(argv, argv + argc);  // the parser reorders argv
+  if (argc > 1 && argv[1] == check_remount_option) return check_remount(command_line);
   Result<Arguments> arguments = parse_arguments(argc, argv);
   if (!arguments) {
     std::fprintf(stderr, "%s: %s\n", argv[0], arguments.error().detail.c_str());

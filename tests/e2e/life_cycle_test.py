@@ -8,6 +8,7 @@ import threading
 from pathlib import Path
 
 from lib.case import expect_errno, only_ashlar, quick
+from lib.credentials import authorize
 from lib.disks import DiskVolume
 from lib.gfapi_client import GfapiClient
 from lib.mount import Mount
@@ -85,6 +86,36 @@ def test_remount_without_a_line_in_fstab(box):
     assert {"ro", "nodev"} <= fstab.flags(mount.path)
     fstab.mount("-o", "remount,rw", mount.path)
     (mount / "new").mkdir()
+
+
+def test_a_remount_names_the_options_that_it_cannot_apply(box):
+    node = box.node()
+    volume = Volume.create(node)
+    old, new = (authorize(volume, name) for name in ("old", "new"))
+    fstab = Fstab(box, node)
+    options = f'_netdev,credential="{old}",acl=yes,supervise,backup-volfile-servers=localhost,process-name=app,nodev'
+    point = fstab.add(f"{node.address}:/{volume.name}", options)
+    fstab.mount(point)
+    line = fstab.path.read_text()
+
+    def remount(before, after):
+        fstab.path.write_text(line.replace(before, after))
+        return node.run(["mount", "-T", fstab.path, "-o", "remount", point], check=False)
+
+    for before, after in (("", ""), ("acl=yes", "acl"), ("nodev", "noexec"), ('"', "")):
+        done = remount(before, after)
+        assert (done.returncode, done.stderr) == (0, ""), (after, done)
+    for before, after, name in ((str(old), str(new), "credential"), ("acl=yes", "acl=no", "acl"),
+                                ("nodev", "ro,attribute-timeout=9", "attribute-timeout"),
+                                ("=localhost", f"=localhost:{node.name}", "backup-volfile-servers"),
+                                ("=app", "=web", "process-name"), ("nodev", "auto_unmount", "auto_unmount")):
+        done = remount(before, after)
+        assert done.returncode == 1 and name in done.stderr and len(done.stderr.splitlines()) == 1, (after, done)
+    assert "rw" in fstab.flags(point), "a remount that fails changes nothing"
+    done = remount(f'credential="{old}",', "")
+    assert done.returncode == 0 and f"credential={old} stays in force" in done.stderr, done
+    fstab.path.write_text("")
+    assert node.run(["mount", "-T", fstab.path, "-o", "remount,ro", point]).stderr == "", "without a line in fstab"
 
 
 def test_a_backup_server_is_used_when_the_first_does_not_answer(box):

@@ -192,6 +192,19 @@ class Options(MountHelper):
         (self.place / "a.b").touch()
         self.assertEqual(self.options(f"log-file={self.place}/*"), [f"--log-file={self.place}/*"])
 
+    def test_quotes_around_a_value_are_removed(self):
+        self.assertEqual(self.options('credential="/keys/a,b.pem"'), ["--credential=/keys/a,b.pem"])
+        self.assertEqual(self.options("log-file='/x'"), ["--log-file=/x"])
+        self.assertEqual(self.options('context="a:b:c0,c1"'), ['--fuse-mountopts=context="a:b:c0,c1"'])
+
+    def test_switches_accept_a_boolean(self):
+        names = "nfs-export acl selinux capability enable-ino32 aux-gfid-mount idmap resolve-gids localtime-logging supervise"
+        for options, status in ((",".join(f"{name}=off" for name in names.split()), 0), ("nfs-export=yes", 0),
+                                ("nfs-export=perhaps", 255)):
+            words = self.mount("s:v", options)
+            done = subprocess.run([GLUSTERFS, *words, "--version"], capture_output=True, text=True, timeout=60)
+            self.assertEqual(done.returncode, status, f"{options}: {done.stderr}")
+
     def test_unknown_ones_are_refused(self):
         self.refuse(1, "Invalid option: colour", "s:v", self.mount_point, "-o", "ro,colour=red")
         self.refuse(1, "Invalid option blue", "s:v", self.mount_point, "-o", "blue")
