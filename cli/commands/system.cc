@@ -198,8 +198,8 @@ Output show_export_classic(const Exchange& exchange) {
   if (reply.data.contains("striped_volumes"))
     for (const Json& volume : list(reply.data, "striped_volumes"))
       lines += fmt::format(
-          "GlusterFS cannot serve the striped volume {}. Copy its files elsewhere, delete it, and "
-          "export again.\n",
+          "GlusterFS cannot serve the striped volume {}. Copy its files from a mount to another "
+          "volume, delete it, and export again.\n",
           as_text(volume));
   if (reply.data.contains("snapshots") && number(reply.data, "snapshots") > 0)
     lines += "Snapshots are left out, and keep their space on the bricks unless you delete them.\n";

@@ -86,7 +86,8 @@ void check_lost_found(const Brick& brick, Findings& findings) {
                 : fmt::format("cannot examine /lost+found on brick {}: {}", brick_name(brick),
                               describe(has_files.error())),
       fmt::format("On a mount, 'getfattr -n {} lost+found/*' shows where each file came from. "
-                  "Move back what you need, and delete the rest",
+                  "Move what you need to a name that is free, because a file under the old name "
+                  "may be newer. Delete only files that you have examined",
                   fsck::found_as_xattr.text));
 }
 
@@ -102,7 +103,8 @@ void check_set_aside(const Brick& brick, Findings& findings) {
                         brick_name(brick), ids->size())
           : fmt::format("cannot list the files that self-heal has moved aside on brick {}: {}",
                         brick_name(brick), describe(ids.error())),
-      fmt::format("Copy what you need from {} to a mount, and then delete that directory",
+      fmt::format("Copy what you need from {0} into a new directory on a mount, because the volume "
+                  "may have other files under the same names. Then delete {0}",
                   directory));
 }
 

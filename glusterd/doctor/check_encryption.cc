@@ -44,7 +44,9 @@ void check_encryption(Services& services, const NodeFacts& facts, Findings& all)
           .problem(coded("brick-unencrypted"),
                    fmt::format("volume {} requires encryption, but {} lacks it: {}", volume.name,
                                brick_name(brick), checked.error().text),
-                   "Replace it with a directory on a LUKS device, and erase the old disk");
+                   "Move it to a LUKS device with 'gluster volume replace-brick', or with "
+                   "'add-brick' and 'remove-brick start' if it has no redundancy. Erase the old "
+                   "disk only when the heal or the migration has completed");
     }
   if (has_checked) all.otherwise_good("encryption", "the bricks that require encryption have it");
 }

@@ -43,8 +43,9 @@ Outcome<std::string> record_loss_of_files(Services& services, const std::string&
                          ? "geo-replication is suspended, because the secondary may have the only "
                            "copy of the lost files; 'gluster volume geo-replication status' says "
                            "how to continue"
-                         : "copy the lost files back from the secondary before you start "
-                           "geo-replication again, which would remove them there");
+                         : "copy the lost files back from the secondary, without overwriting "
+                           "files that the primary has, before you start geo-replication again, "
+                           "which would remove them there");
 }
 
 Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volume) {

@@ -55,7 +55,8 @@ Outcome<std::vector<std::string>> drop_classes(ClusterState& state) {
     if (has_several_geometries(record.volume))
       return refuse(fmt::format(
           "volume {0} has storage classes with different geometries, which GlusterFS cannot serve. "
-          "Remove bricks until one geometry is left; see 'gluster volume class {0} list'",
+          "Migrate their files with 'gluster volume remove-brick {0} BRICK... start' until one "
+          "geometry is left; see 'gluster volume class {0} list'",
           name));
     if (class_names(record.volume).size() > 1) volumes.push_back(name);
     record.volume.class_policy.clear();

@@ -42,9 +42,9 @@ Outcome<Void> check_shards(Services& services, const Volume& before, const Volum
   if (!is_used) return Void{};
   return refuse(
       fmt::format("Volume {0} has files in shards, or a brick that cannot be read: without {1} "
-                  "such files would look cut off after the "
-                  "first shard. Copy them to another volume, or remove them, first. 'gluster "
-                  "volume reset {0} {1} force' switches it off all the same.",
+                  "such files would look cut off after the first shard. First move these files to "
+                  "another volume, through a mount. 'gluster volume reset {0} {1} force' switches "
+                  "it off all the same, and writing to such a file then damages it.",
                   before.name, key));
 }
 

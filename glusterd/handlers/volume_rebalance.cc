@@ -271,7 +271,10 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
                     clones.front()));
   TRY_VOID(take_out(services, command));
   services.rebalances.forget(volume.name);
-  return Json::object();
+  // The CLI prints GlusterFS's advice to copy files that remain on the bricks.
+  return Json{{"warning",
+               "whatever remains on the removed bricks may be outdated or only a part of a file, "
+               "so copy it only into a new directory"}};
 }
 
 Outcome<Json> force_removal(Services& services, RemoveBricks command) {

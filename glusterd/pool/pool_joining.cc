@@ -443,7 +443,8 @@ Outcome<Void> Pool::detach(const Node& node, bool is_forced) {
             "Peer {} hosts one or more bricks. If the peer is in not recoverable state then use "
             "either replace-brick or remove-brick command with force to remove all bricks from the "
             "peer and attempt the peer detach again. Prefer replace-brick: remove-brick with force "
-            "discards the files that only those bricks have.",
+            "discards the files that only those bricks have. If the host was reinstalled, 'gluster "
+            "peer replace' keeps its bricks.",
             node.name()),
         .op_errno = 3,
         .op_ret = -255});

@@ -111,8 +111,9 @@ Result<std::vector<QuotaLimit>> read_quota_conf(const std::string& volume_direct
       sizeof(Gfid) + (rest.starts_with(std::string(header) + "1") ? 0 : 1);
   rest.remove_prefix(std::min(rest.size(), header.size() + 2));
   if (!text->empty() && (!text->starts_with(header) || rest.size() % record_bytes != 0))
-    return fail(Errno::inval, "glusterd",
-                file + " is damaged; copy it from another node, or disable quota");
+    return fail(
+        Errno::inval, "glusterd",
+        file + " is damaged; copy it from another node. Disabling quota deletes all limits");
   for (; !rest.empty(); rest.remove_prefix(record_bytes)) {
     Gfid gfid;
     std::memcpy(gfid.bytes.data(), rest.data(), gfid.bytes.size());

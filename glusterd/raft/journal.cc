@@ -16,7 +16,8 @@ Result<PersistentState> Journal::load() {
   if (!saved) {
     return fail(
         Errno::inval, "pool",
-        fmt::format("{}: {}; move it away, then detach this node from the pool and probe it again",
+        fmt::format("{}: {}; move it away, start glusterd, and bring this node back with 'gluster "
+                    "peer replace', which keeps its bricks",
                     path_, saved.error().detail));
   }
   // Drop a torn last line now, because later records must not follow it. The disk may be full.

@@ -55,7 +55,7 @@ void check_snapshot_brick(Services& services, const Snapshot& snapshot, const Br
                     "redundancy than the volume",
                     snapshot.name, brick_name(brick)),
         fmt::format("Run 'gluster snapshot activate {}', and self-heal completes the brick's copy. "
-                    "Or take a new snapshot and delete this one",
+                    "If you no longer need its files, take a new snapshot and delete this one",
                     snapshot.name));
   const RestartFacts restarts =
       services.feature<Snapshots>().processes.status(snapshot, brick).restarts;

@@ -18,7 +18,8 @@ Result<KeyValues> parse_key_values(std::string_view text, std::string_view file)
     const std::size_t equals = line.find('=');
     if (equals == std::string_view::npos || equals == 0) {
       return fail(Errno::inval, "glusterd",
-                  fmt::format("{}, line {}: '{}' is not KEY=VALUE; restore the file or remove it",
+                  fmt::format("{}, line {}: '{}' is not KEY=VALUE; correct that line, or restore "
+                              "the file from a backup of this node",
                               file, number, line.substr(0, 80)));
     }
     pairs.emplace_back(line.substr(0, equals), line.substr(equals + 1));

@@ -209,7 +209,10 @@ Result<Void> Store::load_volume(ClusterState& state, const std::string& name) {
   Result<std::string> text = read_file(directory + "/info");
   if (!text && text.error() == Errno::noent) {
     // GlusterFS leaves such a directory if it stops while creating or deleting the volume.
-    log_.warning("{} has no info file and is ignored; remove the directory", directory);
+    log_.warning(
+        "{} has no info file and is ignored; restore that file if the volume should "
+        "exist, and otherwise move the directory elsewhere",
+        directory);
     return Void{};
   }
   if (!text) return std::unexpected(text.error());

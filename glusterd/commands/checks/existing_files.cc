@@ -19,11 +19,24 @@ using Json = nlohmann::json;
 /// The answers to copy_question::contents for the new bricks, by brick_name().
 using NewDirectories = std::map<std::string, Json>;
 
+/// A former brick cannot be recognized once its xattrs are gone, so the advice must be harmless for
+/// one too.
 std::unexpected<CommandError> refuse_files(const Brick& brick, std::string_view reason) {
-  return refuse(
-      fmt::format("the directory of brick {} is not empty, and {}. Give an empty directory, and "
-                  "then copy the files to a mount of the volume",
-                  brick_name(brick), reason));
+  return refuse(fmt::format(
+      "the directory of brick {} is not empty, and {}. Give a new, empty directory. To add these "
+      "files to the volume, put them into a new directory on a mount. If they come from a former "
+      "brick, they may be outdated or incomplete, and must not replace the volume's files",
+      brick_name(brick), reason));
+}
+
+/// The other bricks record missed changes only for the members of their set.
+std::unexpected<CommandError> refuse_former_brick(const Brick& brick, const std::string& use) {
+  return refuse(fmt::format(
+      "brick {} has files from its earlier use {}, and self-heal cannot tell which of them are "
+      "outdated. Give a new, empty directory, which self-heal fills. Do not copy the old files to "
+      "the volume, because they may be outdated or incomplete. A rebuilt server keeps its bricks "
+      "only if they stay in the volume and you run 'gluster peer replace'",
+      brick_name(brick), use));
 }
 
 /// Suspends.
@@ -47,12 +60,10 @@ Outcome<const Brick*> find_brick_with_files(const Volume& volume, std::span<cons
     if (list_in(contents, "names").empty()) continue;
     if (was_brick && text_in(contents, "volume_id") == volume.id.text()) {
       if (is_reset || std::ranges::all_of(set, is_new)) continue;
-      // The other bricks record missed changes only for the members of their set.
-      return refuse(
-          fmt::format("brick {} has files from its earlier use in volume {}, and self-heal cannot "
-                      "tell which of them are outdated. Give a new, empty directory",
-                      brick_name(brick), volume.name));
+      return refuse_former_brick(brick, "in volume " + volume.name);
     }
+    if (was_brick && !std::ranges::all_of(set, is_new))
+      return refuse_former_brick(brick, "as a brick");
     if (!std::ranges::all_of(set, is_new))
       return refuse_files(brick, "self-heal would replace its files with those of the volume");
     if (was_brick) continue;  // a volume is put together from the bricks of a former one

@@ -153,7 +153,8 @@ TEST(VolumeText, DamagedFilesNameTheLine) {
   EXPECT_EQ(error(without("count=1\n")), "F: the line count=… is missing");
   EXPECT_EQ(error(without("brick-0=solo:-bricks-single-b1\n")), "F: the line brick-0=… is missing");
   EXPECT_EQ(error(info + "nonsense\n"),
-            "F, line 24: 'nonsense' is not KEY=VALUE; restore the file or remove it");
+            "F, line 24: 'nonsense' is not KEY=VALUE; correct that line, or restore the file from "
+            "a backup of this node");
   EXPECT_EQ(
       error("type=7\n" + without("type=0\n")),
       "F: type=7 is none of 0 (distribute), 1 (stripe), 2 (replicate), 3 (both), 4 (disperse)");

@@ -29,7 +29,7 @@ Result<Iatt> Home::provide(const Name& name, const Iatt& like) {
 Result<Void> Home::create() {
   TRY(const Iatt home, provide({Gfid::root(), home_name}, directory_of(home_gfid)));
   if (home.gfid != home_gfid)
-    return fail(Errno::exist, "georep", "/.georep was not created by geo-replication; remove it");
+    return fail(Errno::exist, "georep", "/.georep was not created by geo-replication; rename it");
   TRY_VOID(provide({home_gfid, "parked"}, directory_of(parking_gfid)));
   return Void{};
 }

@@ -176,9 +176,10 @@ class Worker final : public Xlator {
     if (stored && stored->last_loss != options_.last_loss)
       return fail(Errno::perm, {},
                   "the primary has lost files with a brick, and the secondary may have their only "
-                  "copy. Copy them back from a mount of the secondary. Then run 'gluster volume "
-                  "geo-replication VOLUME accept NAMES force' there, which continues the session "
-                  "and removes the files that the primary still lacks");
+                  "copy. Copy them back from a mount of the secondary, without overwriting files "
+                  "that the primary has. Then run 'gluster volume geo-replication VOLUME accept "
+                  "NAMES force' there, which continues the session and removes the files that the "
+                  "primary still lacks");
     if (stored && stored->generation == options_.generation) {
       progress_ = *stored;
       return Void{};

@@ -128,7 +128,7 @@ Result<InodePtr> Store::find(const Call& caller, const Gfid& file, std::uint64_t
   if (!found) return InodePtr();
   if (!found->stat.is_regular())
     return fail(Errno::io, owner_.name(),
-                fmt::format("{}/{} is not a regular file; remove it on its brick", directory_name,
+                fmt::format("{}/{} is not a regular file; move it out of its brick", directory_name,
                             shard_name(file, index)));
   InodePtr shard = owner_.inodes().intern(found->stat);
   if (forgotten_ == forgotten_before) remember({file, index}, shard);

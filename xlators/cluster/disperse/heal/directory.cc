@@ -417,7 +417,8 @@ Result<Void> Healer::remove_without_gfid(Call& call, std::size_t child, const Lo
   if (removed || removed.error() != Errno::notempty) return removed;
   return group_.raise(Errno::io,
                       fmt::format("{}: {} has data under this name that was not made by the "
-                                  "volume: move it away from the brick, and copy it to a mount",
+                                  "volume: move it out of the brick, and copy it to a mount under "
+                                  "another name",
                                   describe(place), group_[child].xlator->name()));
 }
 

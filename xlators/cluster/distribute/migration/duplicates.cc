@@ -34,8 +34,7 @@ Result<Void> Migrator::drop_duplicate(Job& job, Child other) {
   }
   return raise(Errno::exist,
                fmt::format("it has data on {} and on {}, and clients see the copy on {}; compare "
-                           "them, and remove the "
-                           "wrong one from its bricks",
+                           "them, and move the wrong one out of its bricks",
                            child_name(job.source), child_name(other), child_name(other)));
 }
 

@@ -193,7 +193,7 @@ Result<Place> ReplyEvaluator::evaluate(const Loc& loc, std::optional<Child> hash
     }
   }
   if (!files.empty() && !directories.empty()) {
-    log_.error("{} is a file on {} and a directory on {}; remove one of them on its brick",
+    log_.error("{} is a file on {} and a directory on {}; move one of them out of its brick",
                describe(loc), child_name(files[0]), child_name(directories[0]));
     return raise(Errno::io);
   }

@@ -57,7 +57,7 @@ Result<InodePtr> state_directory_of(const Bucket& bucket) {
 std::unexpected<Error> state_not_private() {
   return refuse(codes::internal_error,
                 fmt::format("Multipart uploads need /{} in the volume to be a directory that only "
-                            "root can write to. Remove or rename it through a mount.",
+                            "root can write to. Rename it through a mount.",
                             state_root_name));
 }
 

@@ -244,9 +244,9 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
   spared.emplace_back(UndoSlots::file_name);
   salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
   if (const Result<Void> loaded = salvage_->load(spared); !loaded)
-    return fail(loaded.error().code, "cannot use " + path() + "/.glusterfs/salvage" +
-                                         because(loaded.error().code) +
-                                         "; repair the file system or remove that directory");
+    return fail(loaded.error().code,
+                "cannot use " + path() + "/.glusterfs/salvage" + because(loaded.error().code) +
+                    "; repair the file system or move that directory elsewhere");
   // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, spared);
   if (cleaned != Errno::ok)

@@ -296,7 +296,8 @@ Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
       if (gfid != target.gfid())
         return fail(Errno::stale, name(),
                     "the handle " + brick_->handle_path(target.gfid()) +
-                        " is that of an object with gfid " + gfid.text() + "; remove the handle");
+                        " is that of an object with gfid " + gfid.text() +
+                        "; move the handle out of the brick");
     }
     reply.stat = target.iatt();
     Node node = target.node().borrow();
