@@ -219,7 +219,7 @@ void Glusterd::record_port(const std::string& path, std::uint16_t port) {
       if ((brick.path == path || rdma_name(brick.path) == path) && services_.bricks.is_local(brick))
         named.emplace_back(name, brick);
   for (const auto& [name, brick] : named)
-    if (brick.path == path) services_.cluster.save_port(name, brick, port);
+    if (brick.path == path) services_.cluster.record_sign_in(name, brick, port);
   if (is_ending_) return;
   for (const auto& [name, brick] : named)
     nursery_.spawn([this, name, brick] { services_.bricks.on_sign_in(name, brick); });

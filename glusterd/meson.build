@@ -92,7 +92,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'pool/channels.cc', 'commands/checks/existing_files.cc', 'handlers/peer_rename.cc',
   'salvage/rolled_back.cc', 'salvage/volume_salvage.cc',
   'credentials/commands.cc', 'credentials/report.cc', 'credentials/survey.cc', 'server/guarded_program.cc',
-  'services/pool_access.cc',
+  'services/pool_access.cc', 'services/network/brick_ports.cc', 'services/network/own_names.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

@@ -59,6 +59,14 @@ std::vector<std::string> addresses_of(const std::string& host) {
   return addresses;
 }
 
+bool shares_an_address(const std::string& host, const std::vector<std::string>& names) {
+  const std::vector<std::string> wanted = addresses_of(host);
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    const std::vector<std::string> addresses = addresses_of(name);
+    return std::ranges::find_first_of(addresses, wanted) != addresses.end();
+  });
+}
+
 bool ThisNode::is_local(const std::string& host) const {
   if (!bind_address_.empty() && host == bind_address_) return true;
   const std::vector<std::string> addresses = addresses_of(host);
@@ -73,15 +81,6 @@ bool ThisNode::is_local(const std::string& host) const {
 bool ThisNode::is_own_address(const std::string& address) const {
   const std::string plain = address.starts_with("::ffff:") ? address.substr(7) : address;
   return is_loopback(plain) || is_on_an_interface(plain);
-}
-
-std::vector<std::string> ThisNode::own_among(const std::vector<std::string>& hosts) const {
-  std::vector<std::string> own;
-  for (const std::string& host : hosts) {
-    const bool is_known = std::ranges::find(own, host) != own.end();
-    if (!is_known && is_local(host)) own.push_back(host);
-  }
-  return own;
 }
 
 }  // namespace ashlar::glusterd

@@ -9,6 +9,9 @@ namespace ashlar::glusterd {
 /// Resolves the name to numeric addresses. Blocks on the name service, so offload it.
 std::vector<std::string> addresses_of(const std::string& host);
 
+/// Whether `host` resolves to an address of one of the names. Blocks likewise.
+bool shares_an_address(const std::string& host, const std::vector<std::string>& names);
+
 /// If glusterd binds to one address, only that address is local, so several nodes can run on one
 /// host.
 class ThisNode {
@@ -19,8 +22,6 @@ class ThisNode {
   bool is_local(const std::string& host) const;
   /// Whether the numeric address is one of this node's. Blocks briefly.
   bool is_own_address(const std::string& address) const;
-  /// Returns the names in `hosts` that refer to this node. Blocks.
-  std::vector<std::string> own_among(const std::vector<std::string>& hosts) const;
 
  private:
   std::string bind_address_;

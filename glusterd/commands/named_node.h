@@ -12,12 +12,10 @@ namespace ashlar::glusterd {
 
 /// Returns the UUID of the node, possibly this one, that has the name or address. Suspends.
 inline std::optional<Gfid> node_of_host(Services& services, const std::string& host) {
-  if (host == "localhost" || offload([&] { return services.node.is_local(host); }))
+  if (host == "localhost" || services.own_names.includes(host))
     return services.cluster.state().node;
   if (const std::optional<Pool::Node> node = services.pool.find_host(host))
     return node->contact.uuid;
-  // A former name of this node may no longer resolve.
-  if (has_name(services.pool.own_contact(), host)) return services.cluster.state().node;
   return std::nullopt;
 }
 

@@ -2,9 +2,11 @@
 #include "glusterd/commands/new_bricks.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <ranges>
+#include <set>
 
 #include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/services/brick_directory.h"
@@ -31,17 +33,17 @@ Outcome<Brick> parse_brick(const std::string& text) {
 
 std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks) {
   const Gfid node = services.cluster.state().node;
-  std::vector<std::string> hosts;
-  hosts.reserve(bricks.size());
-  for (const Brick& brick : bricks) hosts.push_back(brick.host);
-  std::vector<std::string> names = offload([&] {
-    std::vector<std::string> own = services.node.own_among(hosts);
+  std::vector<std::string> names;
+  std::set<std::string> examined;
+  for (const Brick& brick : bricks)
+    if (examined.insert(brick.host).second && services.own_names.includes(brick.host))
+      names.push_back(brick.host);
+  offload([&] {
     for (Brick& brick : bricks) {
-      if (std::ranges::find(own, brick.host) == own.end()) continue;
+      if (std::ranges::find(names, brick.host) == names.end()) continue;
       brick.node = node;
       brick.real_path = real_path_of(brick.path);
     }
-    return own;
   });
   for (Brick& brick : bricks) {
     if (!brick.node.is_null()) continue;
@@ -51,6 +53,29 @@ std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& b
     names.push_back(brick.host);
   }
   return names;
+}
+
+Outcome<ClusterState> preview_located(Services& services, const Command& command,
+                                      const std::vector<Brick>& bricks) {
+  Outcome<ClusterState> next = services.cluster.preview(command);
+  if (next) return next;
+  const auto unknown = std::ranges::find_if(bricks, [&](const Brick& brick) {
+    return next.error().text ==
+           fmt::format("Host {} is not in 'Peer in Cluster' state", brick.host);
+  });
+  if (unknown == bricks.end()) return next;
+  const std::vector<std::string> addresses = offload([&] { return addresses_of(unknown->host); });
+  // Scripts match the first line, which is GlusterFS's.
+  next.error().text +=
+      addresses.empty()
+          ? fmt::format("\n{} has no address on this node; add it to DNS or /etc/hosts",
+                        unknown->host)
+          : fmt::format(
+                "\n{} resolves to {}, which is neither this node nor a peer. If it is another "
+                "server, probe it first. If it is this server behind address translation, use a "
+                "name that /etc/hosts maps to a local address here",
+                unknown->host, fmt::join(addresses, ", "));
+  return next;
 }
 
 nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,

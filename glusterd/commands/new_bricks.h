@@ -20,6 +20,11 @@ Outcome<Brick> parse_brick(const std::string& text);
 /// connected peer. Suspends.
 std::vector<std::string> locate_bricks(Services& services, std::vector<Brick>& bricks);
 
+/// As Cluster::preview, for a command whose `bricks` have been located. The refusal of an unknown
+/// host also says where its name leads. Suspends in that case.
+Outcome<ClusterState> preview_located(Services& services, const Command& command,
+                                      const std::vector<Brick>& bricks);
+
 /// Returns the members of a reply: a `warning` if the volume's thin arbiter is on the node of one
 /// of `bricks`, which are located. Suspends.
 nlohmann::json warning_of_thin_arbiter(Services& services, const Volume& volume,

@@ -15,9 +15,9 @@ std::string own_node_name(const Services& services) {
 
 // In the order in which they close: a component comes before those that it starts processes with.
 std::vector<Component*> shared_components(Services& services) {
-  return {&services.quorum,     &services.self_heal,
-          &services.rebalances, &services.rebalances.class_runs,
-          &services.bricks,     &services.access};
+  return {
+      &services.quorum, &services.self_heal, &services.rebalances, &services.rebalances.class_runs,
+      &services.bricks, &services.access,    &services.own_names};
 }
 
 }  // namespace

@@ -61,7 +61,8 @@ struct Services {
   Pool pool{lane, settings, cluster, disk, node};
   PoolAccess access{lane, cluster, pool, disk};
   Portmap portmap;
-  Bricks bricks{lane, settings, cluster, portmap, pool};
+  OwnNames own_names{lane, settings, cluster, pool, node};
+  Bricks bricks{lane, settings, cluster, portmap, pool, own_names};
   OrphanRollback orphan_rollback{cluster, pool, bricks, journal};
   ServerQuorum quorum{lane, cluster, pool, bricks};
   SelfHeal self_heal{lane, settings, cluster};

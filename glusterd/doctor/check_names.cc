@@ -54,9 +54,19 @@ void check_way_back(const std::string& host, const std::string& address, Finding
       names_remedy);
 }
 
+/// Whether the peers reach this node at the host's address, so that a router must be translating
+/// it if it is on no interface. Suspends.
+bool is_reached_by_peers_at(Services& services, const std::string& host) {
+  if (std::ranges::none_of(services.pool.others(), &Pool::Node::is_connected) ||
+      services.pool.find_host(host))
+    return false;
+  const Contact contact = services.pool.own_contact();
+  return offload([&] { return shares_an_address(host, contact.hostnames); });
+}
+
 /// Blocks.
 void check_host(const ThisNode& node, const std::string& host, bool should_be_local,
-                Findings& findings) {
+                bool may_be_translated, Findings& findings) {
   const std::vector<std::string> addresses = addresses_of(host);
   if (addresses.empty())
     return findings.problem(coded("name-resolution"),
@@ -67,6 +77,13 @@ void check_host(const ThisNode& node, const std::string& host, bool should_be_lo
         coded("name-resolution"),
         fmt::format("{} is another node, but leads to this one ({})", host, addresses.front()),
         names_remedy);
+  if (!is_local && should_be_local && may_be_translated)
+    return findings.add(
+        {names_topic, Finding::State::note,
+         fmt::format("{} leads to {}, which is on no interface of this node; the node takes it for "
+                     "its translated address",
+                     host, addresses.front()),
+         fmt::format("If no router translates that address: {}", names_remedy)});
   if (!is_local && should_be_local)
     return findings.problem(coded("name-resolution"),
                             fmt::format("{} stands for this node, but leads to another host ({})",
@@ -82,12 +99,14 @@ void check_names(Services& services, Findings& findings) {
   const ClusterState& state = services.cluster.state();
   for (const auto& [name, record] : state.volumes)
     for (const Brick& brick : record.volume.bricks) hosts[brick.host] = brick.node == state.node;
+  const Contact own = services.pool.own_contact();
+  for (const std::string& host : own.hostnames) hosts[host] = true;
   for (const Peer& peer : state.peers)
     for (const std::string& host : peer.hostnames) hosts[host] = false;
-  offload([&] {
-    for (const auto& [host, should_be_local] : hosts)
-      check_host(services.node, host, should_be_local, findings);
-  });
+  for (const auto& [host, should_be_local] : hosts) {
+    const bool may_be_translated = should_be_local && is_reached_by_peers_at(services, host);
+    offload([&] { check_host(services.node, host, should_be_local, may_be_translated, findings); });
+  }
   if (hosts.empty()) return;
   findings.otherwise_good(
       names_topic,

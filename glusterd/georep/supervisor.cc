@@ -146,14 +146,10 @@ Result<Void> GeorepSupervisor::launch(ServiceProcess& process, const std::string
                                     service.socket,
                                     "--process-name",
                                     "georep"};
+  PortLease lease;
   if (role.secondary.empty()) {
-    const std::optional<std::uint16_t> port =
-        offload_brief([&, taken = portmap_.ports(), first = lane_.random()] {
-          return free_port(settings_.base_port, settings_.max_port, first % 65536, taken);
-        });
-    if (!port)
-      return fail(Errno::addrinuse, "glusterd", "no port between base-port and max-port is free");
-    words.insert(words.end(), {"--xlator-option", fmt::format("{}{}", port_option, *port)});
+    TRY(lease, portmap_.lease(settings_.base_port, settings_.max_port));
+    words.insert(words.end(), {"--xlator-option", fmt::format("{}{}", port_option, lease.port)});
   } else {
     words.push_back("--log-level=" +
                     volfile.substr(0, volfile.find('\n')).substr(log_level_comment.size()));

@@ -41,7 +41,7 @@ Outcome<Json> pool(Services& services, const Fields&) {
 Outcome<Json> probe(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   const std::string token = fields.text("token").value_or("");
-  if (offload([&] { return services.node.is_local(host); }))
+  if (services.own_names.includes(host))
     return Json{{"message", "Probe on localhost not needed"}, {"op_errno", 1}};
   for (const Pool::Node& node : services.pool.others()) {
     if (!has_name(node.contact, host)) continue;
@@ -65,7 +65,7 @@ Outcome<Json> accept(Services& services, const Fields& fields) {
 
 Outcome<Json> replace_peer(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
-  if (offload([&] { return services.node.is_local(host); }))
+  if (services.own_names.includes(host))
     return refuse(fmt::format("{} is localhost; run the command on another node of the pool", host),
                   1);
   TRY(const Gfid uuid, services.pool.replace(host, fields.text("token").value_or("")));
@@ -85,7 +85,7 @@ Outcome<Json> replace_peer(Services& services, const Fields& fields) {
 Outcome<Json> detach(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   const bool force = fields.boolean("force").value_or(false);
-  if (offload([&] { return services.node.is_local(host); }))
+  if (services.own_names.includes(host))
     return refuse(fmt::format("{} is localhost", host), 1);
   const std::optional<Pool::Node> node = services.pool.find_host(host);
   if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);

@@ -123,7 +123,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(check_placement(services.cluster.state(), command));
   const bool force = command.force;
   command.force = force || is_well_placed_stripe(before, command.bricks);
-  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY(const ClusterState next, preview_located(services, command, command.bricks));
   TRY_VOID(services.graph_check.check_change(before, next.find(command.volume)->volume));
   TRY_VOID(check_bricks_encrypted(services, before, command.bricks));
   if (is_raise)
@@ -307,7 +307,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   command.target = bricks.front();
   if (command.node_names.empty())
     TRY_VOID(check_connected(services, services.pool.find_host(command.target.host)));
-  TRY_VOID(services.cluster.preview(command));
+  TRY_VOID(preview_located(services, command, bricks));
   const Brick old =
       *find_brick(services.cluster.state().find(command.volume)->volume, command.source);
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));

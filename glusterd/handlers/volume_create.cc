@@ -75,7 +75,7 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY_VOID(check_placement(services.cluster.state(), command));
   const bool force = command.force;
   command.force = force || is_well_placed_stripe(command.volume, command.volume.bricks);
-  TRY(const ClusterState next, services.cluster.preview(command));
+  TRY(const ClusterState next, preview_located(services, command, command.volume.bricks));
   TRY_VOID(services.graph_check.check(next.find(command.volume.name)->volume));
   TRY(const FileImport files,
       check_existing_files(services.bricks, next.find(command.volume.name)->volume,

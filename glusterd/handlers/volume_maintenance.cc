@@ -147,8 +147,7 @@ Outcome<Json> barrier(Services& services, const Fields& fields) {
 
 Outcome<Json> sync(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
-  if (offload([&] { return services.node.is_local(host); }))
-    return refuse("sync from localhost not allowed");
+  if (services.own_names.includes(host)) return refuse("sync from localhost not allowed");
   // Nothing to do: consensus keeps the volumes of a pool in sync.
   if (services.pool.find_host(host)) return Json::object();
   return refuse(fmt::format("{}, is not a friend", host));

@@ -1,4 +1,4 @@
-// Starts, adopts, stops and queries brick processes, and assigns their ports.
+// Starts, adopts, stops and queries brick processes.
 #include "glusterd/services/bricks.h"
 
 #include <fmt/format.h>
@@ -9,6 +9,7 @@
 #include <mutex>
 #include <utility>
 
+#include "core/options.h"
 #include "core/report.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_encryption.h"
@@ -28,6 +29,13 @@ void post_start_failure(const Lane& lane, const Volume& volume, const Brick& bri
               {"volume", volume.name},
               {"brick", brick.path},
               {"error", error.text}});
+}
+
+/// The TCP port in the command line of a brick, or 0. Blocks briefly.
+std::uint16_t tcp_port_of_process(pid_t pid) {
+  const std::string ports = argument_after(process_arguments(pid), "--brick-port");
+  return static_cast<std::uint16_t>(
+      option_text::parse_int(ports.substr(0, ports.find(','))).value_or(0));
 }
 
 }  // namespace
@@ -80,11 +88,14 @@ Outcome<Void> Bricks::start(const Volume& volume, const std::vector<Brick>& bric
 Outcome<Void> Bricks::start_local(const Volume& volume, const std::vector<Brick>& bricks,
                                   bool force) {
   const std::lock_guard lock(changing_);
+  for (const Brick& brick : bricks)
+    if (is_local(brick)) assign_port(volume, brick);
   const std::vector<Outcome<Void>> outcomes =
       parallel(bricks, [&](const Brick& brick) -> Outcome<Void> {
         if (!is_local(brick)) return Void{};
         return start_one(volume, brick, force);
       });
+  new_ports_.clear();
   Outcome<Void> first_failure = Void{};
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     if (outcomes[i]) continue;
@@ -202,43 +213,17 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
   TRY_VOID(exits_.prepare_start(brick.path));
-  TRY(const ListenPorts ports, or_refuse(choose_ports(volume.transport)));
+  own_names_.publish_changes();
+  std::vector<PortLease> leases;
+  TRY(const ListenPorts ports, or_refuse(choose_ports(volume, brick, leases)));
   auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
   // Until all nodes are upgraded, this one may return to a release that would discard the slots.
   constexpr std::uint32_t undo_slots_version = 6;
   if (pool_version(cluster_.state()) < undo_slots_version)
     words.insert(words.end(), {"--xlator-option", "*-posix.undo-slots=off"});
   const Result<Void> started = process.run(words);
-  std::erase(given_ports_, ports.tcp);
-  std::erase(given_ports_, ports.rdma);
   if (!started) return refuse(started.error().detail);
   return Void{};
-}
-
-Result<std::uint16_t> Bricks::choose_port() {
-  std::vector<std::uint16_t> taken = portmap_.ports();
-  taken.insert(taken.end(), given_ports_.begin(), given_ports_.end());
-  // Start at a random port, so that a port that clients still try is rarely given to another brick.
-  const std::uint64_t start = lane_.random();
-  const auto port = free_port(settings_.base_port, settings_.max_port, start, taken);
-  if (!port) {
-    return fail(Errno::addrinuse, "glusterd",
-                fmt::format("no free port from {} to {}; widen base-port and max-port",
-                            settings_.base_port, settings_.max_port));
-  }
-  given_ports_.push_back(*port);
-  return *port;
-}
-
-Result<ListenPorts> Bricks::choose_ports(VolumeTransport transport) {
-  ListenPorts ports;
-  if (transport != VolumeTransport::rdma) {
-    TRY(ports.tcp, choose_port());
-  }
-  if (transport != VolumeTransport::tcp) {
-    TRY(ports.rdma, choose_port());
-  }
-  return ports;
 }
 
 void Bricks::stop(const Volume& volume, const std::vector<Brick>& bricks) {
@@ -438,8 +423,9 @@ Bricks::Facts Bricks::facts_of(const std::string& volume, const Brick& brick) {
   facts.is_online = pid.has_value();
   if (!pid) return facts;
   facts.pid = *pid;
-  // Right after a restart of glusterd the brick has not signed in again, so use its recorded port.
-  facts.port = portmap_.port_of(brick.path).value_or(cluster_.port_of(volume, brick));
+  // Right after a restart of glusterd, the brick has not signed in again.
+  const std::optional<std::uint16_t> port = portmap_.port_of(brick.path);
+  facts.port = port ? *port : offload_brief([&] { return tcp_port_of_process(*pid); });
   facts.rdma_port = portmap_.port_of(rdma_name(brick.path)).value_or(0);
   return facts;
 }

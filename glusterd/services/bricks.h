@@ -11,6 +11,7 @@
 #include "glusterd/pool/pool.h"
 #include "glusterd/services/brick_process.h"
 #include "glusterd/services/copy_reader.h"
+#include "glusterd/services/network/own_names.h"
 #include "glusterd/services/portmap.h"
 #include "glusterd/services/process_supervisor.h"
 #include "glusterd/services/recovery/exit_watch.h"
@@ -52,12 +53,16 @@ inline constexpr const char* reset_rebalance = "reset-rebalance";
 class Bricks : public ProcessSupervisor {
  public:
   /// The arguments must outlive this object.
-  Bricks(Lane& lane, const Settings& settings, Cluster& cluster, Portmap& portmap, Pool& pool)
+  Bricks(Lane& lane, const Settings& settings, Cluster& cluster, Portmap& portmap, Pool& pool,
+         OwnNames& own_names)
       : ProcessSupervisor(lane),
         settings_(settings),
         cluster_(cluster),
         portmap_(portmap),
-        pool_(pool) {}
+        pool_(pool),
+        own_names_(own_names) {
+    portmap_.set_kept_ports([this] { return kept_ports(); });
+  }
 
   /// Sets the function that is consulted before a brick starts. If it returns false, its owner is
   /// responsible for starting the brick later. It must not suspend.
@@ -91,8 +96,8 @@ class Bricks : public ProcessSupervisor {
   void stop_unwanted(const Volume& volume, std::vector<Brick> bricks);
   /// Stops a local brick until follow() or start() finds that it should run. Suspends.
   void interrupt(const Volume& volume, const Brick& brick);
-  /// Checks the brick's directory and starts its process on free ports. The caller supervises it.
-  /// Suspends.
+  /// Checks the brick's directory and starts its process, on the port that the brick keeps if that
+  /// is free. The caller supervises it. Suspends.
   Outcome<Void> launch(BrickProcess& process, const Volume& volume, const Brick& brick, bool force);
   /// Reacts to a change that the pool committed for these volumes: starts new local bricks and
   /// stops those that should no longer run. supervise() retries failed starts. Suspends.
@@ -172,13 +177,17 @@ class Bricks : public ProcessSupervisor {
   Entry& entry_of(const Volume& volume, const Brick& brick) {
     return ProcessSupervisor::entry_of(key_of(volume.name, brick), spec_of(volume, brick));
   }
-  Result<std::uint16_t> choose_port();
-  Result<ListenPorts> choose_ports(VolumeTransport transport);
+  std::vector<std::uint16_t> kept_ports() const;
+  void assign_port(const Volume& volume, const Brick& brick);
+  Result<PortLease> lease_main_port(const Volume& volume, const Brick& brick);
+  Result<ListenPorts> choose_ports(const Volume& volume, const Brick& brick,
+                                   std::vector<PortLease>& leases);
 
   const Settings& settings_;
   Cluster& cluster_;
   Portmap& portmap_;
   Pool& pool_;
+  OwnNames& own_names_;
   CopyReader copy_reader_;
   ExitWatch exits_{lane_};
   std::function<bool(const Volume&)> gate_;
@@ -187,8 +196,8 @@ class Bricks : public ProcessSupervisor {
     bool is_decommissioned = false;
     std::vector<Brick> set;
   };
-  std::map<std::string, Role> last_roles_;  // see record_leaving()
-  std::vector<std::uint16_t> given_ports_;  // assigned to bricks that have not signed in yet
+  std::map<std::string, Role> last_roles_;      // see record_leaving()
+  std::map<std::string, PortLease> new_ports_;  // between assign_port() and the brick's start
 };
 
 }  // namespace ashlar::glusterd

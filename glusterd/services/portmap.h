@@ -2,15 +2,29 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "core/files.h"
+#include "core/result.h"
+
 namespace ashlar::glusterd {
 
 /// The name under which a brick registers its RDMA port, in a second sign-in.
 inline std::string rdma_name(const std::string& brick) { return brick + ".rdma"; }
+
+/// A port for a process that is about to listen on it. While the lease exists, no glusterd on this
+/// host gives the port to another process.
+struct PortLease {
+  std::uint16_t port = 0;
+  Descriptor claim = {};
+};
+
+/// Returns nothing if the port is bound or leased. Does not suspend.
+std::optional<PortLease> lease_port(std::uint16_t port);
 
 /// An entry is removed when the connection that signed in closes.
 class Portmap {
@@ -31,6 +45,14 @@ class Portmap {
   }
   std::vector<std::uint16_t> ports() const;
 
+  /// Sets the source of the ports that bricks keep even while they do not run.
+  void set_kept_ports(std::function<std::vector<std::uint16_t>()> kept) { kept_ = std::move(kept); }
+  /// Leases `preferred` if it is free, and otherwise the lowest free port from `first` to `last`.
+  /// A port that a brick keeps is used only if no other is free. Does not suspend.
+  /// errors  addrinuse: all ports are in use
+  Result<PortLease> lease(std::uint16_t first, std::uint16_t last,
+                          std::uint16_t preferred = 0) const;
+
  private:
   struct Entry {
     Owner owner;
@@ -38,11 +60,7 @@ class Portmap {
     std::int32_t pid;
   };
   std::map<std::string, Entry> entries_;
+  std::function<std::vector<std::uint16_t>()> kept_;
 };
-
-/// Returns a port in the range that is neither bound nor in `taken`. The search begins at offset
-/// `start` and wraps around. Blocks briefly.
-std::optional<std::uint16_t> free_port(std::uint16_t first, std::uint16_t last, std::uint64_t start,
-                                       const std::vector<std::uint16_t>& taken);
 
 }  // namespace ashlar::glusterd

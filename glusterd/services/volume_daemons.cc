@@ -43,8 +43,12 @@ ProcessSpec VolumeDaemons::spec_of(const Volume& volume) const {
   const std::string level = option == nullptr ? "" : *option;
   return {.names = kind_.names(volume.name),
           .revision = volume.id.text() + (kind_.follows_log_level ? level : ""),
-          .launch = [this, volume, level](ServiceProcess& process) {
+          .launch = [this, volume, level](ServiceProcess& process) -> Outcome<Void> {
             std::vector<std::string> words = kind_.command_line(volume, process.service());
+            PortLease lease;
+            if (kind_.add_port) {
+              TRY(lease, or_refuse(kind_.add_port(volume, words)));
+            }
             if (!level.empty()) words.push_back("--log-level=" + level);
             return or_refuse(process.run(words));
           }};

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/services/portmap.h"
 #include "glusterd/services/process_supervisor.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
@@ -35,6 +36,8 @@ class VolumeDaemons : public ProcessSupervisor {
     /// The directory that has the file VOLUME.pid for each daemon, if there is one. With it, a
     /// daemon is stopped even if its volume was deleted while glusterd was down.
     std::string pid_directory = {};
+    /// For a daemon that listens: leases a port, and appends it to the command line.
+    std::function<Result<PortLease>(const Volume&, std::vector<std::string>&)> add_port = {};
   };
 
   /// `lane` and `cluster` must outlive this object.

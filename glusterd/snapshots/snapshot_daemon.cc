@@ -26,30 +26,31 @@ VolumeDaemons::Kind snapshot_daemon(const Settings& settings, const Portmap& por
             .identity = {{"--volfile-id", "snapd/" + volume}, {"--brick-name", name}},
             .daemon_of = volume};
   };
-  const auto command_line = [&settings, &portmap](const Volume& volume,
-                                                  const ServiceNames& service) {
-    const std::uint64_t start = Lane::current().random();
-    const std::vector<std::uint16_t> taken = portmap.ports();
-    // Without a free port the daemon fails, and its log names the port.
-    const std::uint16_t port =
-        offload([&] {
-          return free_port(settings.base_port, settings.max_port, start, taken);
-        }).value_or(settings.base_port);
+  const auto command_line = [&settings](const Volume& volume, const ServiceNames& service) {
     const auto option = [&](std::string_view xlator, std::string_view key, const auto& value) {
       return fmt::format("--xlator-option={}-{}.{}={}", volume.name, xlator, key, value);
     };
     std::vector<std::string> words = daemon_command_line(settings, service);
     words.insert(words.end(),
-                 {"--process-name=snapd", fmt::format("--brick-port={}", port),
-                  option("server", "listen-port", port), option("server", "transport-type", "tcp"),
+                 {"--process-name=snapd", option("server", "transport-type", "tcp"),
                   option("snapview-server", "volfile-server",
                          settings.bind_address.empty() ? "localhost" : settings.bind_address),
                   option("snapview-server", "volfile-server-port", settings.listen_port)});
     return words;
   };
-  return {.names = names, .command_line = command_line, .is_wanted = [](const Volume& volume) {
-            return is_enabled(volume, "features.uss");
-          }};
+  const auto add_port = [&settings, &portmap](
+                            const Volume& volume,
+                            std::vector<std::string>& words) -> Result<PortLease> {
+    TRY(PortLease lease, portmap.lease(settings.base_port, settings.max_port));
+    words.push_back(fmt::format("--brick-port={}", lease.port));
+    words.push_back(
+        fmt::format("--xlator-option={}-server.listen-port={}", volume.name, lease.port));
+    return lease;
+  };
+  return {.names = names,
+          .command_line = command_line,
+          .is_wanted = [](const Volume& volume) { return is_enabled(volume, "features.uss"); },
+          .add_port = add_port};
 }
 
 std::optional<Spec> snapshot_daemon_volfile(const ClusterState& state, const std::string& name,

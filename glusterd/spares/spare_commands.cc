@@ -32,11 +32,11 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
   std::vector<Brick> bricks = {std::move(brick)};
   AddSpare command{.volume = volume.name, .node_names = locate_bricks(services, bricks)};
   command.brick = bricks.front();
-  TRY_VOID(services.cluster.preview(command));
+  TRY_VOID(preview_located(services, command, bricks));
   TRY(const DirectoryFacts facts, examine_directory(services, volume, command.brick));
   if (!facts.is_empty)
-    return refuse(fmt::format(
-        "{} has files, or has been a brick; give a new directory, or remove this one first", name));
+    return refuse(
+        fmt::format("{} has files, or has been a brick; give a new, empty directory", name));
   TRY_VOID(check_bricks_encrypted(services, volume, bricks));
   const auto reserve = [&]() -> Outcome<Void> {
     TRY_VOID(claim_directories(services, volume.id, bricks, force));
@@ -58,8 +58,8 @@ Outcome<Json> remove_spare(Services& services, const Fields& fields) {
   TRY_VOID(services.cluster.commit(RemoveSpare{.volume = volume.name, .brick = name}));
   const Outcome<Void> released = release_spare(services, volume, spare);
   if (released) return Json::object();
-  return Json{{"note", fmt::format("The directory keeps the volume's id, because {}. Remove it "
-                                   "before you use the path again.",
+  return Json{{"note", fmt::format("The directory keeps the volume's id, because {}. Move the "
+                                   "directory aside before you use the path again.",
                                    released.error().text)}};
 }
 

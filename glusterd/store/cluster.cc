@@ -20,6 +20,7 @@ Result<Void> Cluster::load() {
 
 void Cluster::copy_from_store() {
   ports_ = store_.ports();
+  std::erase_if(signed_in_ports_, [this](const auto& one) { return !ports_.contains(one.first); });
   stale_volfiles_ = store_.stale_volfiles();
 }
 
@@ -107,11 +108,20 @@ Outcome<ClusterState> Cluster::preview(const Command& command) const {
 }
 
 std::uint16_t Cluster::port_of(const std::string& volume, const Brick& brick) const {
+  const auto found = signed_in_ports_.find({volume, brick_name(brick)});
+  return found == signed_in_ports_.end() ? kept_port_of(volume, brick) : found->second;
+}
+
+void Cluster::record_sign_in(const std::string& volume, const Brick& brick, std::uint16_t port) {
+  signed_in_ports_[{volume, brick_name(brick)}] = port;
+}
+
+std::uint16_t Cluster::kept_port_of(const std::string& volume, const Brick& brick) const {
   const auto found = ports_.find({volume, brick_name(brick)});
   return found == ports_.end() ? 0 : found->second;
 }
 
-void Cluster::save_port(const std::string& volume, const Brick& brick, std::uint16_t port) {
+void Cluster::keep_port(const std::string& volume, const Brick& brick, std::uint16_t port) {
   const std::lock_guard lock(changing_);
   offload([&] { store_.save_port(state_, volume, brick, port); });
   copy_from_store();

@@ -44,10 +44,13 @@ class Cluster {
   /// Calls `listener` after each commit. The listener must not suspend.
   void on_change(Listener listener) { listeners_.push_back(std::move(listener)); }
 
-  /// The brick's current or last port; 0 if it never ran.
+  /// The port that the brick keeps across restarts; 0 if it has none yet.
+  std::uint16_t kept_port_of(const std::string& volume, const Brick& brick) const;
+  /// Stores that port. Suspends.
+  void keep_port(const std::string& volume, const Brick& brick, std::uint16_t port);
+  /// The port with which the brick has last signed in, or else the one that it keeps.
   std::uint16_t port_of(const std::string& volume, const Brick& brick) const;
-  /// Records a brick's port. Suspends.
-  void save_port(const std::string& volume, const Brick& brick, std::uint16_t port);
+  void record_sign_in(const std::string& volume, const Brick& brick, std::uint16_t port);
   /// See Store::stale_volfiles.
   bool has_stale_volfiles(const std::string& volume) const {
     return stale_volfiles_.contains(volume);
@@ -71,7 +74,7 @@ class Cluster {
   Committer committer_;
   Change unsaved_;
   ClusterState state_;
-  BrickPorts ports_;
+  BrickPorts ports_, signed_in_ports_;
   std::set<std::string> stale_volfiles_;
   Mutex changing_;  // guards the store's files, and state_ while the store reads it
   std::vector<Listener> listeners_;

@@ -25,6 +25,19 @@ std::string checksum_text(std::string_view info) {
   return fmt::format("info={}\n", info_checksum(info));
 }
 
+/// A brick keeps its port when its host gets another name.
+void follow_renamed_hosts(BrickPorts& ports, const Volume& volume, const Gfid& node) {
+  for (const Brick& brick : volume.bricks) {
+    if (brick.node != node || ports.contains({volume.name, brick_name(brick)})) continue;
+    const auto former = std::ranges::find_if(ports, [&](const auto& one) {
+      const auto& [its_volume, its_brick] = one.first;
+      return its_volume == volume.name && its_brick.ends_with(':' + brick.path) &&
+             find_brick(volume, its_brick) == nullptr;
+    });
+    if (former != ports.end()) ports[{volume.name, brick_name(brick)}] = former->second;
+  }
+}
+
 }  // namespace
 
 std::uint16_t Store::port_of(const std::string& volume, const Brick& brick) const {
@@ -134,6 +147,7 @@ Result<Void> Store::create_volume(const ClusterState& state, const VolumeRecord&
 Result<Void> Store::update_volume(const ClusterState& state, const VolumeRecord& record) {
   const std::string directory = volume_path(record.volume.name);
   const std::string info = print_volume_info(record);
+  follow_renamed_hosts(ports_, record.volume, state.node);
   TRY_VOID(write_bricks(record, directory, true));
   TRY_VOID(save_quota_limits(ops_, record, directory));
   TRY_VOID(save_georep(ops_, record, directory));

@@ -24,7 +24,7 @@
 
 namespace ashlar::glusterd {
 
-/// The current or last port of each brick, by volume and "HOST:/path". Ports are not replicated.
+/// The port that each local brick keeps, by volume and "HOST:/path". Ports are not replicated.
 using BrickPorts = std::map<std::pair<std::string, std::string>, std::uint16_t>;
 
 class Store {

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <netinet/tcp.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "core/real_lane.h"
+#include "rpc/transport/own_names.h"
 #include "rpc/transport/peer_user.h"
 #include "rpc/transport/shared_port.h"
 #include "rpc/transport/socket_address.h"
@@ -202,6 +204,20 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
                                         SocketStream::Side::connecting);
 }
 
+/// Replaces a translated name of this node with its local host. Suspends.
+Endpoint without_own_name(Endpoint endpoint) {
+  if (endpoint.kind != Endpoint::Kind::tcp) return endpoint;
+  offload_brief([&] {
+    std::ifstream file(own_names::usual_path);
+    for (std::string name, local; file >> name >> local;) {
+      if (::strcasecmp(name.c_str(), endpoint.host.c_str()) != 0) continue;
+      endpoint.host = local;
+      return;
+    }
+  });
+  return endpoint;
+}
+
 Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& address,
                                const TransportOptions& options, bool shares_port) {
   const int family = address.storage.ss_family;
@@ -263,7 +279,8 @@ Result<std::unique_ptr<Transport>> connect_socket_from(Lane& lane, const std::st
   if (!source_host.empty()) {
     TRY(sources, resolve(Endpoint::tcp(source_host, 0), AddressFamily::any, true));
   }
-  TRY(const std::vector<SocketAddress> addresses, resolve_peer(endpoint, options.family));
+  TRY(const std::vector<SocketAddress> addresses,
+      resolve_peer(without_own_name(endpoint), options.family));
   Result<std::unique_ptr<Transport>> outcome = socket_failed(Errno::noent, "resolve", endpoint);
   for (const SocketAddress& address : addresses) {
     outcome = connect_one(*real, endpoint, address, sources, options);

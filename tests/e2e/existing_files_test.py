@@ -99,6 +99,7 @@ def test_health_reports_files_that_heal_has_moved_aside(box):
     time.sleep(1.1)  # a younger object without a gfid counts as being created
     volume.start("force")
     wait_for("the report", lambda: "files-set-aside" in str(health(node)[1]), poll_s=1)
+    assert "into a new directory on a mount" in str(health(node)[1]), "the volume has another file of that name"
     shutil.rmtree(volume.brick / ".glusterfs/lost+found")
     wait_for("its end", lambda: "files-set-aside" not in str(health(node)[1]), poll_s=1)
 
@@ -177,3 +178,21 @@ def test_heal_keeps_a_file_that_it_cannot_move_aside(box):
     volume.node.gluster("volume", "heal", "vol")
     heal(volume)
     assert [path.read_text() for path in lost_found.glob("*/file")] == ["put there by hand"]
+
+
+@for_kinds("replica3", "disperse")
+def no_refusal_advises_copying_a_former_brick_over_the_volume(box, kind):
+    volume = healed_volume(box, kind)
+    volume.node.gluster(*replace_words(volume, 0))
+    heal(volume)
+    words = ("volume", "replace-brick", "vol", volume.brick_name(1), volume.brick_name(0), "commit", "force")
+    run(["setfattr", "-x", "trusted.glusterfs.volume-id", volume.brick])
+    shutil.rmtree(volume.brick / ".glusterfs")
+    said = refusal(volume.node, *words)
+    assert "Do not copy the old files" in said and "peer replace" in said, said
+    for path in (volume.brick, *volume.brick.iterdir()):
+        run(["setfattr", "-x", "trusted.gfid", path], check=False)
+    said = refusal(volume.node, *words)
+    assert "into a new directory" in said and "must not replace the volume's files" in said, said
+    spare = volume.node.gluster("volume", "spare", "vol", "add", volume.brick_name(0), "force", check=False).stderr
+    assert "has files" in spare and "remove" not in spare, spare

@@ -33,8 +33,8 @@ TEST_F(Operations, ARefusedCreationLeavesNothing) {
                   .find("is not a directory"),
               std::string::npos);
     EXPECT_FALSE(fs::exists(directory_.path() + "/new"));
-    EXPECT_EQ(error(op::volume_create, create_args("v", {"10.254.254.254:/b"})),
-              "Host 10.254.254.254 is not in 'Peer in Cluster' state");
+    EXPECT_TRUE(error(op::volume_create, create_args("v", {"10.254.254.254:/b"}))
+                    .starts_with("Host 10.254.254.254 is not in 'Peer in Cluster' state\n"));
     EXPECT_EQ(data(op::volume_list)["volumes"], Json::array());
   });
 }

@@ -65,18 +65,21 @@ class Occupied {
   std::uint16_t port_ = 0;
 };
 
-TEST(FreePort, PassesOverPortsThatAreInUseOrTaken) {
+TEST(PortLease, PassesOverPortsThatAreBoundLeasedOrKept) {
   const Occupied occupied;
   const std::uint16_t port = occupied.port();
-  EXPECT_EQ(free_port(port, port, 0, {}), std::nullopt);
-  const std::uint16_t from = static_cast<std::uint16_t>(port < 60000 ? port : port - 100);
-  const auto to = static_cast<std::uint16_t>(from + 100);
-  const auto found = free_port(from, to, port - from, {});
-  ASSERT_TRUE(found);
-  EXPECT_NE(*found, port);
-  const auto next = free_port(from, to, port - from, {*found});
-  ASSERT_TRUE(next);
-  EXPECT_NE(*next, *found);
+  Portmap map;
+  EXPECT_EQ(map.lease(port, port).error().code, Errno::addrinuse);
+  const auto from = static_cast<std::uint16_t>(port - 100);
+  Result<PortLease> first = map.lease(from, port);
+  ASSERT_TRUE(first);
+  const std::uint16_t lowest = first->port;
+  EXPECT_FALSE(lease_port(lowest));
+  EXPECT_GT(Portmap().lease(from, port)->port, lowest) << "as another glusterd on this host would";
+  *first = {};
+  map.set_kept_ports([lowest] { return std::vector{lowest}; });
+  EXPECT_GT(map.lease(lowest, port, lowest)->port, lowest);
+  EXPECT_EQ(map.lease(lowest, lowest)->port, lowest) << "no other port is free";
 }
 
 // --- cmd_history.log ----------------------------------------------------------------------------
