@@ -1,10 +1,24 @@
 // Warns of grants that expire, and of a node's credential that cannot be renewed.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "core/units.h"
 #include "glusterd/credentials/credentials.h"
 
 namespace ashlar::glusterd {
+namespace {
+
+/// The words of `volume authorize` that give a new grant the rights and the lifetime of this one.
+std::string words_for_renewal(const Grant& grant) {
+  // The CLI has computed the expiry a moment before the grant was created.
+  const std::int64_t life_s = std::max<std::int64_t>(grant.expires_s - grant.created_s, 1);
+  const std::int64_t unit_s = life_s >= units::day_s - 60 ? units::day_s : life_s >= 60 ? 60 : 1;
+  return fmt::format("{} expires {}", grant.is_read_only ? " read-only" : "",
+                     units::duration_text((life_s + unit_s / 2) / unit_s * unit_s));
+}
+
+}  // namespace
 
 void Credentials::check(Services& services, const NodeFacts& facts, Findings& findings) {
   constexpr std::int64_t notice_s = 14 * units::day_s;
@@ -25,7 +39,7 @@ void Credentials::check(Services& services, const NodeFacts& facts, Findings& fi
           fmt::format(
               "Give the client a new credential from 'gluster volume authorize {0} {1}{3}', "
               "and then run 'gluster volume revoke {0} {1} key {2}'",
-              volume, grant.name, grant.id(), grant.is_read_only ? " read-only" : ""));
+              volume, grant.name, grant.id(), words_for_renewal(grant)));
     }
 }
 

@@ -46,6 +46,9 @@ std::vector<SurveyedServer> surveyed_servers(Services& services, const std::stri
 }  // namespace
 
 Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
+  if (const std::string key = text_in(fields.all(), "node_key"); !key.empty())
+    return Json{{"used_with_key", services.handshake.clients_with_key(
+                                      key, key == services.pool.identity()->own_key())}};
   const std::uint64_t revision = services.cluster.state().settings.access.revision;
   const bool has_authority = services.access.credential() != nullptr;
   // Without that file, a client with an administrator's certificate asks glusterd in plain.
@@ -100,6 +103,19 @@ AccessSurvey survey_access(Services& services, const std::string& volume) {
     return Void{};
   });
   return all;
+}
+
+std::set<std::string> volumes_used_with_key_of(Services& services, const Pool::Node& holder) {
+  std::set<std::string> volumes;
+  parallel(all_nodes(services), [&](const Pool::Node& node) {
+    // The clients of a node that does not answer have turned to another one.
+    const Json part = service_on(services, node, cli_protocol::op::node_admission,
+                                 {{"node_key", holder.contact.key}}, Json::object());
+    for (const Json& one : list_in(part, "used_with_key"))
+      if (one.is_string()) volumes.insert(one.get<std::string>());
+    return Void{};
+  });
+  return volumes;
 }
 
 AccessSurvey await_access(Services& services, std::set<std::string> AccessSurvey::* pending,

@@ -24,6 +24,10 @@ Outcome<nlohmann::json> survey_own_node(Services& services, const Fields& fields
 /// volume  limits the survey to that volume, unless it is empty
 AccessSurvey survey_access(Services& services, const std::string& volume = "");
 
+/// Describes the volumes and snapshots that root's clients on the node use with its credential.
+/// Every such client is connected to one glusterd of the pool.
+std::set<std::string> volumes_used_with_key_of(Services& services, const Pool::Node& holder);
+
 /// Repeats the survey until `pending` is empty, or for 30 seconds, and returns the last one.
 AccessSurvey await_access(Services& services, std::set<std::string> AccessSurvey::* pending,
                           const std::string& volume = "");

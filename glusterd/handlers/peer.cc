@@ -2,10 +2,14 @@
 #include "glusterd/handlers/peer.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
+#include <set>
 
 #include "glusterd/commands/new_bricks.h"
+#include "glusterd/credentials/survey.h"
 #include "glusterd/handlers/handlers.h"
 
 namespace ashlar::glusterd {
@@ -82,13 +86,31 @@ Outcome<Json> replace_peer(Services& services, const Fields& fields) {
   return Json{{"empty_bricks", std::move(empty)}};
 }
 
+/// In a secured pool, root's clients on a node use its credential, which ends with the detach.
+/// Suspends.
+Outcome<Void> check_no_client_loses_access(Services& services, const Pool::Node& node) {
+  const ClusterState& state = services.cluster.state();
+  if (!state.settings.access.is_secured() || !node.is_connected) return Void{};
+  for (const auto& [name, record] : state.volumes)
+    if (std::ranges::count(record.volume.bricks, node.contact.uuid, &Brick::node) > 0)
+      return Void{};  // Pool::detach() refuses
+  const std::set<std::string> used = volumes_used_with_key_of(services, node);
+  if (used.empty()) return Void{};
+  return refuse(fmt::format(
+      "clients on {0} use the credential of that node, and would lose access to:\n  {1}\nUnmount "
+      "them there, or mount them again from another server with a credential from 'gluster volume "
+      "authorize'. 'gluster peer detach {0} force' disconnects these clients, which lose their "
+      "locks and unsent writes",
+      node.name(), fmt::join(used, "\n  ")));
+}
+
 Outcome<Json> detach(Services& services, const Fields& fields) {
   TRY(const std::string host, fields.text("hostname"));
   const bool force = fields.boolean("force").value_or(false);
-  if (services.own_names.includes(host))
-    return refuse(fmt::format("{} is localhost", host), 1);
+  if (services.own_names.includes(host)) return refuse(fmt::format("{} is localhost", host), 1);
   const std::optional<Pool::Node> node = services.pool.find_host(host);
   if (!node) return refuse(fmt::format("{} is not part of cluster", host), 2);
+  if (!force) TRY_VOID(check_no_client_loses_access(services, *node));
   TRY_VOID(services.pool.detach(*node, force));
   const PoolSettings& settings = services.cluster.state().settings;
   // A pool with older nodes has neither, and would refuse the command.

@@ -10,7 +10,9 @@
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/mount/getspec_keys.h"
+#include "rpc/tls/tls.h"
 #include "volfiles/volfile_names.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -116,6 +118,28 @@ std::set<std::string> HandshakeProgram::plain_snapshot_clients() const {
           !subject.snapshot.is_null() && !peer.is_privileged && !peer.certified_name)
         clients.insert(
             fmt::format("a snapshot of volume {}: a client on {}", subject.volume, peer.host));
+  return clients;
+}
+
+std::set<std::string> HandshakeProgram::clients_with_key(const std::string& node_key,
+                                                         bool is_own_key) const {
+  std::set<std::string> clients;
+  for (const auto& [connection, watched] : watching_) {
+    const PeerAddress& peer = connection->peer();
+    const std::string shown = credential_key_of(connection->transport());
+    if (shown.empty() ? !is_own_key || !peer.is_privileged : shown != node_key) continue;
+    for (const auto& [key, subject] : watched) {
+      const Result<VolfileId> id = parse_volfile_id(key);
+      const VolumeRecord* record = cluster_.state().find(subject.volume);
+      if (!id || record == nullptr ||
+          (id->kind != VolfileKind::client && id->kind != VolfileKind::brick))
+        continue;
+      // The snapshot daemon of every node is a client of the snapshots.
+      if (!subject.snapshot.is_null() && is_enabled(record->volume, "features.uss")) continue;
+      clients.insert(fmt::format("{}volume {}", subject.snapshot.is_null() ? "" : "a snapshot of ",
+                                 subject.volume));
+    }
+  }
   return clients;
 }
 

@@ -47,6 +47,10 @@ class HandshakeProgram final : public Program {
   void ask_for_statedump(const std::string& address, std::uint32_t pid);
   /// Describes the clients that have mounted a snapshot without a credential.
   std::set<std::string> plain_snapshot_clients() const;
+  /// Describes the volumes and snapshots that clients use with the credential of the node that has
+  /// this key.
+  /// is_own_key  it is this node, whose root gets that credential with the volfile
+  std::set<std::string> clients_with_key(const std::string& node_key, bool is_own_key) const;
 
  private:
   /// What a requested volfile depends on, besides the pool's options and peers.

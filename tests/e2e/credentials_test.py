@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import textwrap
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -156,8 +157,15 @@ def test_a_bad_credential_is_explained(box):
     elsewhere = Volume.create(box.node(), start=False)
     assert "from another pool" in refusal(mount_with, client, volume, authorize(elsewhere, "web"))
     assert "credential is missing" in refusal(elsewhere.node.mount, volume.node, volume.name)
-    path.write_bytes(good.replace("\n", "\r\n").encode())
-    assert (mount_with(client, volume, path) / "file").read_text() == "text"
+    path.write_text(good + "\n" * 70_000)
+    assert "limit of 64 KiB" in refusal(mount_with, client, volume, path)
+    os.mkfifo(pipe := box.scratch / "pipe.pem")
+    assert "not a regular file" in refusal(mount_with, client, volume, pipe)
+    windows = good.replace("\n", "\r\n")
+    for saved in (windows.encode("utf-16"), ("\ufeff" + good).encode("utf-16-be"), good.encode("utf-8-sig"),
+                  textwrap.indent(good, "    ").encode(), windows.encode()):
+        path.write_bytes(saved)
+        assert (mount_with(client, volume, path) / "file").read_text() == "text"
 
     with GfapiClient(client, volume.node, volume.name) as program:
         assert program.status == "EACCES"
@@ -249,6 +257,7 @@ def test_rotation_revocation_and_expiry_end_connections(box):
     report = wait_for("the warning", lambda: (text := gluster("health", "--json", check=False).stdout)
                       and keys[1] in text and text, poll_s=1)
     assert "grant-expiring" in report and keys[2] not in report
+    assert "'gluster volume authorize vol web expires 3d'" in report, report
     volume.set("debug.trace", "posix")  # the running brick cannot adopt the rest of its volfile
     assert gluster("volume", "revoke", "vol", "web", "key", keys[1]).stderr == ""
     wait_for("the reason", lambda: "has been revoked" in old.log())
@@ -296,6 +305,40 @@ def test_nodes_join_return_and_leave(box):
     wait_for("the heal", lambda: (volume.bricks[1] / "file").read_bytes() == data, timeout_s=120, poll_s=1)
     assert "has been revoked" in refusal(mount_with, client, volume, former)
     assert "has been revoked" in refusal(mount_past_glusterd, client, volume, f"--credential={former}")
+
+
+@timeout(300)
+def test_a_detach_names_the_mounts_that_would_lose_access(box):
+    server, leaving = make_pool(box, 2)
+    server.gluster("pool", "secure")
+    volume = Volume.create(server, options=(("features.uss", "on"),))
+    snapshots.take(volume, "early", activate=True)
+    own = mount_with(leaving, volume, authorize(volume, "web"))
+    (own / "file").write_text("text")
+    server.mount(server, "vol")
+    for source in (server, leaving):
+        mount = leaving.mount(source, "vol")
+        said = refusal(server.gluster, "peer", "detach", leaving.address)
+        assert "would lose access" in said and "volume vol" in said, said
+        assert (mount / "file").read_text() == "text"
+        mount.unmount()
+    server.gluster("peer", "detach", leaving.address)
+    (own / "file").write_text("still")
+
+    probe(server, leaving)
+    leaving.mount(server, "vol")
+    server.gluster("peer", "detach", leaving.address, "force")
+
+
+@timeout(200)
+def test_a_client_has_credentials_for_equal_names_in_two_pools(box):
+    (first, client), (second, _) = secured_volume(box), secured_volume(box)
+    install(client, authorize(first, "web"), "vol")
+    install(client, authorize(second, "web"), f"{second.node.address}.vol")
+    for volume in (first, second):
+        assert (client.mount(volume.node, "vol") / "file").read_text() == "text"
+        with GfapiClient(client, volume.node, "vol") as program:
+            assert program.status == "ok"
 
 
 @timeout(200)
