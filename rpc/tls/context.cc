@@ -50,6 +50,13 @@ int record_refused_name(int is_good, X509_STORE_CTX* store) {
   return 0;
 }
 
+/// Returns 0 for a malformed time, which the peer then refuses.
+std::int64_t seconds_until(const ASN1_TIME* time) {
+  int days = 0, seconds = 0;
+  if (ASN1_TIME_diff(&days, &seconds, nullptr, time) != 1) return 0;
+  return std::int64_t{days} * 24 * 3600 + seconds;
+}
+
 Result<Void> check_readable(const std::string& path) {
   if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && S_ISFIFO(status.st_mode))
     return fail(Errno::inval, "tls", fmt::format("cannot read {}: it is a pipe", path));
@@ -135,11 +142,8 @@ bool needs_renewal(const std::string& path, const std::string& name) {
       file == nullptr ? nullptr : PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
   if (certificate == nullptr) return false;
-  std::array<char, 128> issuer{};
-  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate.get()), NID_commonName, issuer.data(),
-                            issuer.size());
   int days = 0, seconds = 0;
-  return name == issuer.data() &&
+  return name == tls::issuer_name(certificate.get()) &&
          ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate.get())) == 1 &&
          days < days_left_min;
 }
@@ -237,8 +241,8 @@ Result<Void> TlsContext::use_https_rules() {
 Result<Void> TlsContext::check_time() const {
   const X509* const certificate = SSL_CTX_get0_certificate(context_);
   const char* what = nullptr;
-  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) what = "has expired";
-  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) what = "is not valid yet";
+  if (seconds_until(X509_get0_notAfter(certificate)) < 0) what = "has expired";
+  if (seconds_until(X509_get0_notBefore(certificate)) > 0) what = "is not valid yet";
   if (what == nullptr) return Void{};
   return fail(Errno::acces, "tls", fmt::format("{} {}: renew it", files_.certificate, what));
 }

@@ -24,6 +24,18 @@ std::string written_by(Write write) {
   return {data, static_cast<std::size_t>(size)};
 }
 
+std::string common_name_in(const X509_NAME* holder) {
+  const int at = X509_NAME_get_index_by_NID(holder, NID_commonName, -1);
+  if (at < 0) return "";
+  unsigned char* text = nullptr;
+  const int size =
+      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(holder, at)));
+  if (size < 0) return "";
+  const std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
+  OPENSSL_free(text);
+  return name.find('\0') == std::string::npos ? name : "";
+}
+
 }  // namespace
 
 std::string hex(std::span<const unsigned char> bytes) {
@@ -43,16 +55,11 @@ std::string digest_of_key(X509* certificate) {
 }
 
 std::string common_name(X509* certificate) {
-  const X509_NAME* const subject = X509_get_subject_name(certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at < 0) return "";
-  unsigned char* text = nullptr;
-  const int size =
-      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-  if (size < 0) return "";
-  const std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
-  OPENSSL_free(text);
-  return name.find('\0') == std::string::npos ? name : "";
+  return common_name_in(X509_get_subject_name(certificate));
+}
+
+std::string issuer_name(X509* certificate) {
+  return common_name_in(X509_get_issuer_name(certificate));
 }
 
 CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key) {

@@ -26,6 +26,8 @@ std::string digest_of_key(X509* certificate);
 /// The subject's common name; empty when it has none, or one with a zero byte, which could pass for
 /// another.
 std::string common_name(X509* certificate);
+/// The same for the issuer.
+std::string issuer_name(X509* certificate);
 /// Returns an unsigned certificate for the key, which is its own issuer and is valid at all times.
 /// It is null after a failure, or if the key is null.
 CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key);
