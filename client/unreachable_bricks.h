@@ -5,8 +5,8 @@
 
 namespace ashlar {
 
-/// Appends a line to the error for each brick that the graph does not reach, with its host, its port
-/// and the reason. Suspends for up to a second.
+/// Appends a line to the error for each brick that the graph does not reach, with its host, its
+/// port and the reason. Suspends for up to a second.
 Error with_unreachable_bricks(Error error, Graph& graph);
 
 }  // namespace ashlar

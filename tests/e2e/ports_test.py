@@ -1,6 +1,7 @@
 """Bricks have predictable ports, and a client names those that it cannot reach."""
 
 import os
+import re
 import signal
 import subprocess
 from contextlib import contextmanager
@@ -139,9 +140,10 @@ def clients_name_the_bricks_behind_a_firewall(box, kind):
     assert program.wait(120) == 0, "glfs_init must fail"
     for text in (said, log.read_text()):
         for index, port in enumerate(ports(volume)):
-            (line,) = [line for line in text.replace("\\n", "\n").splitlines()
-                       if f"brick {volume.brick_name(index)} is not connected" in line][-1:] or [text]
-            assert f"{volume.node.address}:{port}" in line and any(word in line for word in reason.split("|")), line
+            found = re.search(rf"brick {re.escape(volume.brick_name(index))} is not connected: [^\n\\]*", text)
+            assert found, text
+            line = found.group()
+            assert f"{volume.node.address}:{port}" in line and re.search(reason, line), line
 
 
 @timeout(180)
