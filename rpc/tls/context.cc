@@ -50,7 +50,16 @@ int record_refused_name(int is_good, X509_STORE_CTX* store) {
   return 0;
 }
 
+/// Returns 0 for a malformed time, which the peer then refuses.
+std::int64_t seconds_until(const ASN1_TIME* time) {
+  int days = 0, seconds = 0;
+  if (ASN1_TIME_diff(&days, &seconds, nullptr, time) != 1) return 0;
+  return std::int64_t{days} * 24 * 3600 + seconds;
+}
+
 Result<Void> check_readable(const std::string& path) {
+  if (struct stat status{}; ::stat(path.c_str(), &status) == 0 && S_ISFIFO(status.st_mode))
+    return fail(Errno::inval, "tls", fmt::format("cannot read {}: it is a pipe", path));
   if (::access(path.c_str(), R_OK) == 0) return Void{};
   return fail(Errno::inval, "tls", fmt::format("cannot read {}: {}", path, std::strerror(errno)));
 }
@@ -133,11 +142,8 @@ bool needs_renewal(const std::string& path, const std::string& name) {
       file == nullptr ? nullptr : PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
   if (certificate == nullptr) return false;
-  std::array<char, 128> issuer{};
-  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate.get()), NID_commonName, issuer.data(),
-                            issuer.size());
   int days = 0, seconds = 0;
-  return name == issuer.data() &&
+  return name == tls::issuer_name(certificate.get()) &&
          ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate.get())) == 1 &&
          days < days_left_min;
 }
@@ -166,6 +172,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   made->is_credential_ = rules.is_credential;
+  made->key_records_max_ = rules.key_records_max;
   TRY_VOID(rules.is_credential ? use_credential(context, files.certificate) : made->use_files());
   TRY_VOID(rules.serves_https ? made->use_https_rules() : made->use_rules(rules));
   made->own_key_ = tls::digest_of_key(SSL_CTX_get0_certificate(context));
@@ -234,8 +241,8 @@ Result<Void> TlsContext::use_https_rules() {
 Result<Void> TlsContext::check_time() const {
   const X509* const certificate = SSL_CTX_get0_certificate(context_);
   const char* what = nullptr;
-  if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) what = "has expired";
-  if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) what = "is not valid yet";
+  if (seconds_until(X509_get0_notAfter(certificate)) < 0) what = "has expired";
+  if (seconds_until(X509_get0_notBefore(certificate)) > 0) what = "is not valid yet";
   if (what == nullptr) return Void{};
   return fail(Errno::acces, "tls", fmt::format("{} {}: renew it", files_.certificate, what));
 }
@@ -271,6 +278,8 @@ Result<std::shared_ptr<const TlsContext>> TlsCredentials::current() {
     seen_.clear();  // so that the next attempt reports the reason again
     if (rules_.serves_https || rules_.is_credential)
       return fail(Errno::acces, "tls", loaded.error().detail);
+    if (!rules_.purpose.empty())
+      return fail(Errno::acces, "tls", loaded.error().detail + "; " + rules_.purpose);
     return fail(
         Errno::acces, "tls",
         loaded.error().detail +

@@ -24,6 +24,18 @@ std::string written_by(Write write) {
   return {data, static_cast<std::size_t>(size)};
 }
 
+std::string common_name_in(const X509_NAME* holder) {
+  const int at = X509_NAME_get_index_by_NID(holder, NID_commonName, -1);
+  if (at < 0) return "";
+  unsigned char* text = nullptr;
+  const int size =
+      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(holder, at)));
+  if (size < 0) return "";
+  const std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
+  OPENSSL_free(text);
+  return name.find('\0') == std::string::npos ? name : "";
+}
+
 }  // namespace
 
 std::string hex(std::span<const unsigned char> bytes) {
@@ -43,16 +55,11 @@ std::string digest_of_key(X509* certificate) {
 }
 
 std::string common_name(X509* certificate) {
-  X509_NAME* const subject = X509_get_subject_name(certificate);
-  const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at < 0) return "";
-  unsigned char* text = nullptr;
-  const int size =
-      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
-  if (size < 0) return "";
-  const std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(size));
-  OPENSSL_free(text);
-  return name.find('\0') == std::string::npos ? name : "";
+  return common_name_in(X509_get_subject_name(certificate));
+}
+
+std::string issuer_name(X509* certificate) {
+  return common_name_in(X509_get_issuer_name(certificate));
 }
 
 CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key) {
@@ -63,12 +70,16 @@ CertificatePtr new_certificate(const std::string& name, EVP_PKEY* key) {
   // Trust is in the key; a clock that is wrong, or a long life, must not end it.
   ASN1_TIME_set_string(X509_getm_notBefore(certificate.get()), "19700101000000Z");
   ASN1_TIME_set_string(X509_getm_notAfter(certificate.get()), "99991231235959Z");
-  X509_NAME* const subject = X509_get_subject_name(certificate.get());
-  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+  const std::unique_ptr<X509_NAME, Freed<X509_NAME, X509_NAME_free>> subject(X509_NAME_new());
+  if (subject == nullptr) return nullptr;
+  // OpenSSL refuses a name of more than 64 characters, and the subject is then empty.
+  X509_NAME_add_entry_by_txt(subject.get(), "CN", MBSTRING_UTF8,
                              reinterpret_cast<const unsigned char*>(name.data()),
                              static_cast<int>(name.size()), -1, 0);
-  X509_set_issuer_name(certificate.get(), subject);
-  X509_set_pubkey(certificate.get(), key);
+  if (X509_set_subject_name(certificate.get(), subject.get()) != 1 ||
+      X509_set_issuer_name(certificate.get(), subject.get()) != 1 ||
+      X509_set_pubkey(certificate.get(), key) != 1)
+    return nullptr;
   return certificate;
 }
 
