@@ -208,6 +208,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool attempt_failed(const Error& error);
   void set_child_up(bool is_up);
   Nanos reconnect_wait() const;
+  Nanos wait_after(Nanos silence) const;
 
   Options options_;
   OptionMap raw_options_;
@@ -247,6 +248,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::size_t searches_ = 0;  ///< For the brick's host, since the last connection.
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
+  Nanos silence_at_loss_{0};  ///< How long the brick had been silent at `lost_at_`.
   std::string why_lost_ = "the first attempt is under way";
   /// The latest ones that any brick has reported.
   generation::Generation newest_generation_, overdue_generation_;

@@ -180,17 +180,26 @@ Nanos ProtocolClient::reconnect_wait() const {
   return is_redundant_ ? Nanos(0) : default_reconnect_wait;
 }
 
-/// Returns the connection for a request. During a reconnect it waits for up to reconnect_wait().
+/// How long requests wait after the loss of a connection on which the brick had been silent for
+/// `silence`. By default, the ping timeout bounds the sum of both.
+Nanos ProtocolClient::wait_after(Nanos silence) const {
+  const Nanos ping_timeout = connection_options().ping_timeout;
+  if (options_.reconnect_wait >= 0 || ping_timeout == Nanos(0)) return reconnect_wait();
+  return std::clamp(ping_timeout - silence, Nanos(0), reconnect_wait());
+}
+
+/// Returns the connection for a request. During a reconnect it waits for up to wait_after().
 Result<ConnectionPtr> ProtocolClient::usable(const Call& call) {
   if (rpc_ && rpc_->connection() && rpc_->connection()->is_open()) return rpc_->connection();
   // The connection may have been lost just now, before went_down() has ended the session.
   const Nanos lost_at = session_ ? lane().now() : lost_at_;
+  const Nanos silence = session_ ? session_->silence() : silence_at_loss_;
   const bool never_was_there = !was_ever_up_ && reported_down_;
   if (!rpc_ || never_was_there) return not_connected();
   // A graph switch waits for this request, and can show meanwhile that the brick will not return.
   constexpr Nanos recheck_interval = std::chrono::seconds(1);
   for (;;) {
-    const Nanos until = std::min(lost_at + reconnect_wait(), call.deadline);
+    const Nanos until = std::min(lost_at + wait_after(silence), call.deadline);
     const bool stays_away = options_.is_switching && !check_may_connect();
     if (rpc_->gave_up() || stays_away || until <= lane().now()) return not_connected();
     Result<ConnectionPtr> connection =
@@ -412,6 +421,9 @@ void ProtocolClient::went_up(Connection& connection) {
 /// While requests wait for a reconnect, the parents see the brick as slow rather than down.
 void ProtocolClient::went_down(const Error& reason) {
   lost_at_ = lane().now();
+  // If TCP has given up an idle connection, no ping was under way.
+  silence_at_loss_ =
+      reason == Errno::timedout ? lost_at_ - session_->last_heard() : session_->silence();
   why_lost_ = describe(reason);
   lag_.record_disconnect();
   session_ = {};
@@ -419,7 +431,7 @@ void ProtocolClient::went_down(const Error& reason) {
   forget_numbers();
   if (is_stopping_) return;
   log_.warning("disconnected from {}: {}", options_.remote_subvolume, describe(reason));
-  const Nanos wait = reconnect_wait();
+  const Nanos wait = wait_after(silence_at_loss_);
   if (wait == Nanos(0)) {
     reported_down_ = true;
     return notify_parents(ChildDown{});

@@ -85,8 +85,8 @@ struct Options {
       key("subdir-mount", &Options::subdir_mount, "Directory of the volume to see as its root"),
       key("ashlar.reconnect-wait", &Options::reconnect_wait,
           "Seconds for which requests wait for a lost brick before they fail with ENOTCONN; -1: "
-          "42, "
-          "but 0 below replicate and disperse, which go on with the other bricks")
+          "what remains of the ping timeout, up to 42, but 0 below replicate and disperse, which "
+          "go on with the other bricks")
           .range(-1, 86400),
       key("ashlar.other-hosts", &Options::other_hosts,
           "Hosts with the same service, separated by commas, to try if remote-host lacks it"),

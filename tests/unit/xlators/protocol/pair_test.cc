@@ -208,6 +208,37 @@ TEST_P(OpenFileTest, GivesUpAfterTheReconnectWait) {
   });
 }
 
+TEST_P(OpenFileTest, ThePingTimeoutBoundsTheWholeWaitForASilentBrick) {
+  client_options = {{"ping-timeout", "8"}};
+  with_open_file(O_RDWR, [&](OneFile&, FdPtr& fd) {
+    network.refuse("brick", true);
+    network.black_hole("brick", true);
+    const Nanos begin = lane.now();
+    EXPECT_EQ(send(write_of(fd, 0, "abc")).error().code, Errno::notconn);
+    EXPECT_EQ(send(Stat{.loc = Loc::of(inode(30))}).error().code, Errno::notconn);
+    EXPECT_GE(lane.now() - begin, 8s);
+    EXPECT_LT(lane.now() - begin, 11s);
+    this_fiber::sleep_for(10ms);
+    EXPECT_EQ(count<ChildDown>(), 1);
+  });
+}
+
+TEST_P(OpenFileTest, SilenceBeforeAResetCountsTowardsTheWait) {
+  with_open_file(O_RDWR, [&](OneFile&, FdPtr& fd) {
+    network.refuse("brick", true);
+    network.black_hole("brick", true);
+    const Nanos begin = lane.now();
+    Nursery reset;
+    reset.spawn([&] {
+      this_fiber::sleep_for(30s);
+      network.cut("brick");
+    });
+    EXPECT_EQ(send(write_of(fd, 0, "abc")).error().code, Errno::notconn);
+    EXPECT_NEAR(static_cast<double>((lane.now() - begin).count()), 43e9, 2e9);
+    reset.join();
+  });
+}
+
 TEST_P(PairTest, FailsAtOnceWhenTheOptionSaysSo) {
   client_options = {{"ashlar.reconnect-wait", "0"}};
   OneFile one;
