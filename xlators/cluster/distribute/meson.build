@@ -19,7 +19,7 @@ distribute_sources = files(
   'rebalance/linked_files.cc', 'directory/moved_files.cc', 'migration/overflow.cc',
   'namespace/rename_record.cc', 'namespace/rename_recovery.cc',
   'rebalance/checkpoint.cc', 'rebalance/crawl.cc', 'rebalance/resumption.cc',
-  'directory/sorted_window.cc', 'namespace/lost_found.cc',
+  'directory/sorted_window.cc', 'namespace/lost_found.cc', 'namespace/file_locks.cc',
 )
 distribute_check_lib = static_library('distribute-check', 'check/diagnosis.cc', 'check/list.cc', 'check/repair.cc',
   dependencies: check_protocol_dep, override_options: off_data_path, cpp_args: xlator_cpp_args, pic: true)

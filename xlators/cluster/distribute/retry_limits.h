@@ -23,7 +23,11 @@ inline constexpr int create = 8;
 inline constexpr int link = 4;
 /// Unlink and rmdir.
 inline constexpr int remove = 8;
+/// A rename whose names keep leading to the same objects.
 inline constexpr int rename = 8;
+/// Requesting a file lock while holding namespace locks, and the pause between two requests.
+inline constexpr int busy_file = 3;
+inline constexpr std::chrono::milliseconds busy_file_pause{2};
 /// A lookup that finds the record of one rename after another.
 inline constexpr int rename_records = 8;
 /// Copying a directory's xattrs from its MDS while clients change them.

@@ -127,7 +127,6 @@ Result<Unlink::Reply> RemoveFops::remove_locked(Call& call, const Unlink& op,
   return restart_if_locks_lost([&] { return lock_and_unlink(call, op, remove); });
 }
 
-/// Locks the file before the name, as a rename and a migration do.
 Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, const Unlink& op,
                                                   const RemoveName& remove) {
   const Loc loc = Loc::of(op.loc.parent, op.loc.name);
@@ -141,24 +140,18 @@ Result<Unlink::Reply> RemoveFops::lock_and_unlink(Call& call, const Unlink& op,
     TRY(const Place seen,
         evaluator_.evaluate(loc, layout->child_at(rules_.hash(loc.name)), answers));
     if (seen.is_dir()) return raise(Errno::isdir);
-    LockSet files(context_, call);
-    if (seen.exists())
-      TRY_VOID(files.lock_inode(*seen.cached, inodes().intern(seen.stat), dht_keys::migrate_domain,
-                                Flock::write));
-    Call with_file = files.guard(call);
-    TRY(NamespaceLock lock, name_locks_.lock_names(with_file, {loc}));
-    TRY(const Place place, linkto_.repair_locked(lock.call, loc, lock.hashed[0], {}));
+    TRY(LockedNames locked, lock_with_files(call, {loc}, {seen}));
+    const Place& place = locked.places.front();
+    Call& guarded = locked.lock.call;
     if (!place.exists()) return raise(Errno::noent);
     if (place.is_dir()) return raise(Errno::isdir);
-    if (seen.cached == place.cached && seen.stat.gfid == place.stat.gfid) {
-      if (replace_condition::expected_in(op.xdata).value_or(place.stat.gfid) != place.stat.gfid)
-        return replace_condition::refusal(name());
-      TRY_VOID(open_files_.keep_open(call, place.stat.gfid, *place.cached));
-      TRY_VOID(remove_other_holders(lock.call, loc, place));
-      TRY_VOID(remove_hidden_files(lock.call, op, place));
-      TRY_VOID(check_locks(lock.call));
-      return unlink_file(lock.call, op, place, remove);
-    }
+    if (replace_condition::expected_in(op.xdata).value_or(place.stat.gfid) != place.stat.gfid)
+      return replace_condition::refusal(name());
+    TRY_VOID(open_files_.keep_open(call, place.stat.gfid, *place.cached));
+    TRY_VOID(remove_other_holders(guarded, loc, place));
+    TRY_VOID(remove_hidden_files(guarded, op, place));
+    TRY_VOID(check_locks(guarded));
+    return unlink_file(guarded, op, place, remove);
   }
   return raise(Errno::io, fmt::format("unlink {}: the name changed during each of {} attempts",
                                       describe(loc), retry_limits::remove));

@@ -2,12 +2,20 @@
 #pragma once
 
 #include "xlators/cluster/distribute/namespace/name_component.h"
+#include "xlators/cluster/distribute/namespace/name_locks.h"
 #include "xlators/cluster/distribute/namespace/place.h"
 
 namespace ashlar::distribute {
 
 class OpenFiles;
 struct DirectoryView;
+
+/// The namespace locks of some names, and the file locks of the files that have them.
+struct LockedNames {
+  LockSet files;  ///< The file locks that were taken before `lock`, which has the others.
+  NamespaceLock lock;
+  std::vector<Place> places;  ///< For each name.
+};
 
 /// Removes a name from every subvolume that has it, in an order that is safe if the client dies.
 class RemoveFops : NameComponent {
@@ -28,6 +36,12 @@ class RemoveFops : NameComponent {
   /// An unlink with unlink_keys::keeps_last. The file lock makes all bricks of a set see such
   /// removals in the same order, so that they agree on the last name. Suspends
   Result<Unlink::Reply> unlink_unless_last(Call& call, Unlink& op);
+  /// Locks the names and whichever files have them by then. `seen` is what an earlier lookup has
+  /// found. If the first name has no file, or a name has a directory, not all files may be locked.
+  /// A file other than the first may also lack its lock because of an error.
+  /// Suspends; cost 2 round trips for each name, 1 for the files, and those of the lookups
+  Result<LockedNames> lock_with_files(Call& call, const std::vector<Loc>& names,
+                                      std::vector<Place> seen);
   /// Call before removing a name: anything else under it would bring the name back. That can be a
   /// leftover that `repair_locked` could not remove, or the other end of a migration that was
   /// interrupted or abandoned.

@@ -107,14 +107,7 @@ Result<Void> lock_commit(NamespaceLock& lock, Child source, const InodePtr& file
   return lock.locks.lock_inode(source, file, commit_domain, Flock::write);
 }
 
-/// Whether the name leads to another file or subvolume than before it was locked.
-bool has_changed(const Place& seen, const Place& now) {
-  return now.exists() != seen.exists() ||
-         (now.exists() && (now.stat.gfid != seen.stat.gfid || now.cached != seen.cached));
-}
-
-/// Evaluates the conditions of a rename, if it has any. rename_file() restarts the rename unless it
-/// finds the same files under its locks.
+/// Evaluates the conditions of a rename, if it has any.
 Result<Void> check_condition(const Rename& op, const Place& from, const Place& to,
                              std::string_view origin) {
   if (op.xdata.get_gfid(delegation::expected_key).value_or(from.stat.gfid) != from.stat.gfid)
@@ -131,6 +124,7 @@ Result<Void> check_condition(const Rename& op, const Place& from, const Place& t
 
 Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
+  std::pair<Gfid, Gfid> objects;
   for (int count = 1;; ++count) {
     Attempt attempt;
     std::optional<Result<Rename::Reply>> quick;
@@ -138,11 +132,13 @@ Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
     Result<Rename::Reply> reply = quick ? *std::move(quick) : rename_once(call, op, attempt);
     if (attempt.unfinished) reply = conclude(call, op, attempt, std::move(reply));
     if (reply || !attempt.must_restart) return reply;
+    // The count starts again if another client has changed a name: its success is no failure.
+    if (std::exchange(objects, attempt.objects) != attempt.objects) count = 1;
     if (count == retry_limits::rename) {
       if (reply.error() == Errno::notconn) return reply;
-      return raise(Errno::io,
-                   fmt::format("rename {} to {}: the names changed during each of {} attempts",
-                               describe(op.from), describe(op.to), retry_limits::rename));
+      return raise(Errno::io, fmt::format("rename {} to {}: each of {} attempts has failed: {}",
+                                          describe(op.from), describe(op.to), retry_limits::rename,
+                                          describe(reply.error())));
     }
     // A subvolume does not have the parent directory of one of the names yet.
     if (is_absent(reply.error().code))
@@ -233,6 +229,7 @@ Result<Rename::Reply> RenameFops::rename_once(Call& call, Rename& op, Attempt& a
   });
   TRY(const Place from, std::move(places[0]));
   TRY(const Place to, std::move(places[1]));
+  attempt.objects = {from.stat.gfid, to.stat.gfid};
   if (!from.exists()) return raise(Errno::noent);
   TRY_VOID(check_condition(op, from, to, name()));
   if (op.from.parent == op.to.parent && op.from.name == op.to.name) return unchanged(from, to);
@@ -288,40 +285,27 @@ Result<Rename::Reply> RenameFops::conclude(Call& call, const Rename& op, Attempt
   return in_doubt(reply.error());
 }
 
-/// Locks the files and the names, and renames if the names still lead to the files that were seen.
+/// Locks the names and their files, which need not be those that were seen, and renames.
 Result<Rename::Reply> RenameFops::rename_file(Call& call, const Rename& op, const Place& seen_from,
                                               const Place& seen_to, Attempt& attempt) {
-  const InodePtr inode = inodes().intern(seen_from.stat);
-  LockSet files(context_, call);
-  std::vector<std::pair<Child, InodePtr>> files_to_lock = {{*seen_from.cached, inode}};
-  if (seen_to.exists() && seen_to.stat.gfid != seen_from.stat.gfid)
-    files_to_lock.emplace_back(*seen_to.cached, inodes().intern(seen_to.stat));
-  std::ranges::sort(files_to_lock, {}, [&](const auto& one) {
-    return std::pair(child_name(one.first), one.second->gfid());
-  });
-  for (const auto& [child, file] : files_to_lock) {
-    Result<Void> locked = files.lock_inode(child, file, dht_keys::migrate_domain, Flock::write);
-    if (!locked && file == inode) return std::unexpected(locked.error());
-    if (!locked)
-      log_.debug("{}: cannot lock the file to be replaced: {}", describe(op.to),
-                 describe(locked.error()));  // it is replaced
-  }
   const Loc old_name = Loc::of(op.from.parent, op.from.name);
   const Loc new_name = Loc::of(op.to.parent, op.to.name);
-  Call with_files = files.guard(call);
-  TRY(NamespaceLock lock, name_locks_.lock_names(with_files, {old_name, new_name}));
-  TRY(const Place from, linkto_.repair_locked(lock.call, old_name, lock.hashed[0], {}));
-  TRY(const Place to, linkto_.repair_locked(lock.call, new_name, lock.hashed[1], {}));
+  TRY(LockedNames locked,
+      remove_.lock_with_files(call, {old_name, new_name}, {seen_from, seen_to}));
+  NamespaceLock& lock = locked.lock;
+  const Place &from = locked.places[0], &to = locked.places[1];
+  attempt.objects = {from.stat.gfid, to.stat.gfid};
   if (!from.exists()) return raise(Errno::noent);
-  attempt.must_restart = has_changed(seen_from, from) || has_changed(seen_to, to);
+  attempt.must_restart = from.is_dir() || to.is_dir();
   if (attempt.must_restart) return raise(Errno::again);
+  TRY_VOID(check_condition(op, from, to, name()));
   // A file has room for one record, and the rename of another of its names may have left one.
   for (const Place* file : {&from, &to})
     if (const auto record = rename_in(file->xdata); record && record->concerns(file->stat.gfid))
       return unresolved(call, *record);
   TRY_VOID(remove_.remove_other_holders(lock.call, old_name, from));
   if (to.exists()) TRY_VOID(remove_.remove_other_holders(lock.call, new_name, to));
-  TRY_VOID(lock_commit(lock, *from.cached, inode));
+  TRY_VOID(lock_commit(lock, *from.cached, inodes().intern(from.stat)));
   return rename_locked(call, op, lock, from, to, attempt);
 }
 

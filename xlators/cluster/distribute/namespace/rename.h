@@ -28,6 +28,7 @@ class RenameFops : NameComponent {
     bool must_restart = false;   ///< The names have changed, or a subvolume lacks a parent.
     bool is_committing = false;  ///< The request of the commit point may have been sent.
     bool is_committed = false;
+    std::pair<Gfid, Gfid> objects;           ///< What it has found under the two names.
     std::optional<RenameRecord> unfinished;  ///< The record, while it may be on a brick.
   };
 

@@ -130,6 +130,55 @@ TEST_F(NameLocksTest, ARenameAndALinkWaitForTheHolderOfTheNewName) {
   });
 }
 
+TEST_F(NameLocksTest, AFarClientReplacesAndRemovesANameThatANearOneKeepsReplacing) {
+  with_directory([&](App& far, App& near) {
+    use_fast_network();
+    const std::string status = file_on(far, 0);
+    const std::vector<std::string> files = {file_on(far, 0), file_on(far, 1)};
+    const Loc far_name = far.name(status), near_name = near.name(status);
+    for (std::size_t brick = 0; brick < volume.bricks.size(); ++brick)
+      tap(far, brick).on_request = [](std::string_view, Dict&) { this_fiber::sleep_for(trip); };
+    constexpr int saves_max = 150;
+    int saves = 0;
+    bool is_over = false;
+    Nursery saving;
+    saving.spawn([&] {
+      for (; !is_over && saves < saves_max; ++saves) {
+        const Loc temporary = near.name(file_on(near, 1));
+        near.send(Rename{.from = temporary, .to = near_name});
+      }
+    });
+    for (const std::string& file : files) far.send(Rename{.from = far.name(file), .to = far_name});
+    const int saves_before = saves;
+    while (saves == saves_before && saves < saves_max) this_fiber::sleep_for(1ms);
+    far.send(Unlink{.loc = far_name});
+    is_over = true;
+    saving.join();
+    EXPECT_LT(saves, saves_max) << "the far client got its turn only when the near one had ended";
+  });
+}
+
+TEST_F(NameLocksTest, ARenameDoesNotKeepItsNamesWhileItWaitsForAFileLock) {
+  with_directory([&](App& app, App& other) {
+    const std::string from = file_on(app, 0), to = file_on(app, 1);
+    const Loc file = other.at(to), directory = other.at("d");
+    const Rename rename{.from = app.name(from), .to = app.name(to)};
+    expect_to_wait(app, rename, [&](bool is_held) {
+      if (!is_held)  // a migrator locks the name before it releases the file
+        for (const EntrylkCmd cmd : {EntrylkCmd::lock_nb, EntrylkCmd::unlock})
+          send_lock(other, Entrylk{.loc = directory,
+                                   .volume = "dht.entry.sync",
+                                   .basename = rename.to.name,
+                                   .cmd = cmd,
+                                   .type = EntrylkType::write});
+      Inodelk lock{.loc = file, .volume = "dht.file.migrate", .cmd = LockCmd::setlkw};
+      lock.flock.type = is_held ? Flock::write : Flock::unlock;
+      send_lock(other, lock);
+    });
+    EXPECT_EQ(other.read(to), from);
+  });
+}
+
 TEST_F(NameLocksTest, ARenameAcrossSubvolumesWaitsForTheHolderOfTheAttributes) {
   with_directory([&](App& app, App& other) {
     const std::string from = file_on(app, 1), to = free_name_on(app, 0);
