@@ -2,6 +2,7 @@
 #include "xlators/features/name-records/record_log.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +20,8 @@ namespace ashlar::name_votes {
 namespace {
 
 constexpr std::size_t reserved_bytes = std::size_t{128} << 10;
+/// This is room for about 100,000 records. A brick seldom has more than a few hundred.
+constexpr std::size_t file_bytes_max = std::size_t{32} << 20;
 constexpr std::size_t page_bytes = 4096;
 constexpr Nanos recreate_interval = std::chrono::seconds(30);
 
@@ -47,10 +50,14 @@ Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
 }
 
 Result<std::vector<std::byte>> RecordLog::open_file(std::size_t number) {
-  return offload_brief([&] {
+  return offload_brief([&]() -> Result<std::vector<std::byte>> {
     const char* path = paths_.at(number).c_str();
     struct stat st{};
     const auto size = static_cast<std::size_t>(::stat(path, &st) == 0 ? st.st_size : 0);
+    if (size > file_bytes_max)
+      return fail(Errno::fbig, {},
+                  fmt::format("{} has more than {} MiB, so it counts as damaged", path,
+                              file_bytes_max >> 20));
     return files_.at(number).emplace().open(AT_FDCWD, path, std::max(size, reserved_bytes), true);
   });
 }

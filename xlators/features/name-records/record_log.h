@@ -30,6 +30,7 @@ class RecordLog {
 
   /// Returns the entries. If the files were written under another `cache_epoch`, they may be
   /// incomplete, and the log starts empty with the ID `new_id`. Suspends.
+  /// errors  fbig: a file is larger than any real log · those of open(2) and read(2)
   Result<Entries> open(const std::string& path_prefix, const std::string& cache_epoch,
                        std::uint64_t new_id);
   std::uint64_t id() const { return header_.id; }
