@@ -102,6 +102,7 @@ inline constexpr auto table = [] {
       {name_votes::propose_ipc, "propose outcome", writing_client},
       {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
+      {name_votes::progress_ipc, "list pending changes", any_client},
       {name_votes::older_clients_ipc, "list older clients", own_process},
       {peer_counts::query_ipc, "query peer counts", any_client},
       {peer_counts::update_ipc, "update peer counts", writing_client},

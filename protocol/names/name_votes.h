@@ -13,6 +13,8 @@
 namespace ashlar::name_votes {
 
 using ChangeId = std::uint64_t;
+/// The bits of an ID above this one count how often other clients have aborted the change.
+inline constexpr unsigned repeats_shift = 59;
 
 /// A client's connection to a brick.
 struct Session {
@@ -83,13 +85,23 @@ struct Notice {
   std::uint64_t ended_below = 0;   ///< The sender has ended its changes with a lower sequence.
 };
 
+/// The state of a change that is pending on a brick.
+struct Progress {
+  ChangeId id = 0;
+  bool is_done = false;     ///< The brick has carried it out.
+  bool is_blocked = false;  ///< It has waited for seconds for a lock, a lease or a delegation.
+  std::vector<ChangeId> waiters;  ///< The changes that the brick holds back until its outcome.
+};
+
 /// Each request and each reply has its message under `message_key`.
 inline constexpr std::uint32_t hello_ipc = 0x414e5601,  ///< Returns a Session.
     propose_ipc = 0x414e5602,                           ///< Takes a Proposal, returns an Answer.
     notify_ipc = 0x414e5603,                            ///< Takes a Notice.
-    list_ipc = 0x414e5604;  ///< Returns changes whose owners have left them.
+    list_ipc = 0x414e5604;  ///< Returns changes whose owners have left them or are silent.
 /// Returns the IDs of the first few clients that use the brick without a session.
 inline constexpr std::uint32_t older_clients_ipc = 0x414e5605;
+/// Returns the Progress of each pending change.
+inline constexpr std::uint32_t progress_ipc = 0x414e5606;
 inline constexpr KeyName message_key{"ashlar.names.message"};
 
 /// In a request that changes names: its Change. In the reply: 1 if the brick has a record of it. In
@@ -100,6 +112,14 @@ inline constexpr KeyName decided_key{"ashlar.names.decided"};
 /// In the error EBUSY: a list of Change. The client decides them, and repeats its request. In a
 /// LOOKUP: the brick answers without waiting for an outcome.
 inline constexpr KeyName undecided_key{"ashlar.names.undecided"};
+/// Accompanies `undecided_key` if the listed changes are still in progress. The client decides one
+/// only if it cannot end otherwise. The value is the ChangeId of the rejected request, or 0.
+inline constexpr KeyName in_progress_key{"ashlar.names.in-progress"};
+/// In a repeated request: the number of such rejections. Each doubles the brick's wait.
+inline constexpr KeyName rejections_key{"ashlar.names.rejections"};
+/// In a notice of protocol/cluster/lag.h: the self-heal daemon is to decide the changes of
+/// `list_ipc` now. Within both processes it travels as the xdata of a CacheInvalidation.
+inline constexpr KeyName decision_due_key{"ashlar.names.decision-due"};
 
 using encoding::Is;
 void fields(auto& io, Is<Session> auto& it) { io(it.log, it.number); }
@@ -114,6 +134,7 @@ void fields(auto& io, Is<Answer> auto& it) {
 }
 void fields(auto& io, Is<Proposal> auto& it) { io(it.change, it.vote); }
 void fields(auto& io, Is<Decision> auto& it) { io(it.id, it.outcome); }
+void fields(auto& io, Is<Progress> auto& it) { io(it.id, it.is_done, it.is_blocked, it.waiters); }
 void fields(auto& io, Is<Notice> auto& it) { io(it.decided, it.obsolete, it.ended_below); }
 
 template <class Message>

@@ -39,20 +39,24 @@ class FdLocks {
 };
 
 /// A brick rejects the requests that meet an undecided change of names. NameAgreement implements
-/// the client's response. Both functions may suspend.
+/// the client's response. prepare() and resolve() may suspend.
 class UndecidedNames {
  public:
   /// What a request remembers of its last rejection, to recognize that it makes no progress.
   struct Rejection {
     std::string changes;
     Nanos first_at{0};
+    std::int64_t while_in_progress = 0;  ///< Counts the rejections for changes in progress.
   };
 
   virtual ~UndecidedNames() = default;
   /// Adds the outcomes that the child does not know yet to a request.
-  virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick) = 0;
+  virtual void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick,
+                       const Rejection& previous) = 0;
   /// If the error is such a rejection, has the changes decided and returns true.
   virtual Result<bool> resolve(const Error& refusal, Rejection& previous) = 0;
+  /// Makes a self-heal daemon decide the changes that their owners have left, without a delay.
+  virtual void collect_soon() = 0;
 };
 
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
@@ -331,7 +335,7 @@ class ChildGroup {
       // protocol/client answers some other requests itself, such as most flushes.
       constexpr bool reaches_brick =
           concerns_names || InodeWrite<F> || AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>;
-      undecided_names->prepare(child, copy.xdata, concerns_names, reaches_brick);
+      undecided_names->prepare(child, copy.xdata, concerns_names, reaches_brick, previous);
       if (children_[child].session != session) return raise(Errno::notconn);
       Result<typename F::Reply> reply = children_[child].xlator->fop(call, copy);
       if (reply) return reply;

@@ -3,6 +3,7 @@
 
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/lost_locks.h"
+#include "protocol/names/name_votes.h"
 
 namespace ashlar::cluster {
 
@@ -25,6 +26,11 @@ bool ChildStatus::handle(std::size_t child, const Event& event) {
   if (const auto* report = std::get_if<CacheInvalidation>(&event);
       report && report->xdata.contains(lag::heal_due)) {
     if (!is_starting_) hooks_.start_heal();
+    return true;
+  }
+  if (const auto* report = std::get_if<CacheInvalidation>(&event);
+      report && report->xdata.contains(name_votes::decision_due_key)) {
+    if (group_.undecided_names) group_.undecided_names->collect_soon();
     return true;
   }
   const bool is_up = std::holds_alternative<ChildUp>(event);

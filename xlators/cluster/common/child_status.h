@@ -31,8 +31,8 @@ class ChildStatus {
 
   /// Starts the timer for the first report.
   void start(Nursery& nursery);
-  /// Handles ChildUp, ChildDown, ChildConnecting, AuthFailed and lag::heal_due. Returns false for
-  /// other events.
+  /// Handles ChildUp, ChildDown, ChildConnecting, AuthFailed, lag::heal_due and
+  /// name_votes::decision_due_key. Returns false for other events.
   bool handle(std::size_t child, const Event& event);
 
  private:

@@ -14,6 +14,7 @@
 #include "core/xlator.h"
 #include "inspector.h"
 #include "lease_file.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/superseded.h"
@@ -94,7 +95,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
     const std::uint64_t own_changes = own_changes_;
     Result<typename F::Reply> reply = pass(call, op, sender);
     if (changes && call.client) record_progress(*call.client);
-    if (own_changes != own_changes_) wait_for_outdated(sender);
+    if (own_changes != own_changes_) wait_for_outdated(call, sender);
     return reply;
   }
 
@@ -134,7 +135,7 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   HolderId identify(const Call& call);
   void record_progress(Client& client);
   Result<Void> admit(const Call& call, HolderId sender, const Touched& touched, bool changes);
-  void wait_for_outdated(HolderId sender);
+  void wait_for_outdated(const Call& call, HolderId sender);
   void recall_from_sender(HolderId sender, const Touched& touched);
   void recall_by_name(HolderId sender, const Loc& name);
   Result<Void> check_expected(Call& call, const Loc& name, const Dict& xdata, HolderId sender);
@@ -195,20 +196,24 @@ Result<Void> BrickDelegations::admit(const Call& call, HolderId sender, const To
                                      bool changes) {
   if (changes && sender != 0 && leases_.wait_for_grace() == Wake::canceled)
     return raise(Errno::canceled);
-  for (;;) {
+  for (MessageWait waiting(call.client);;) {
     const Nanos deadline = table_.recall_others(sender, touched, changes);
     if (deadline <= lane().now() || sender == 0) return Void{};
     // The sender cannot reconnect, and keeps its locks, until its lost connection's requests end.
     if (call.deadline <= lane().now()) return raise(Errno::intr);
     const Nanos next_check = std::min(deadline, lane().now() + std::chrono::seconds(1));
+    waiting.begin();
     if (table_.wait_for_others(next_check) == Wake::canceled) return raise(Errno::canceled);
   }
 }
 
 /// Waits until no other client's cache hides a change that the brick has made itself. Suspends.
-void BrickDelegations::wait_for_outdated(HolderId sender) {
-  for (Nanos until; (until = table_.outdated_until(sender)) > lane().now();)
+void BrickDelegations::wait_for_outdated(const Call& call, HolderId sender) {
+  MessageWait waiting(call.client);
+  for (Nanos until; (until = table_.outdated_until(sender)) > lane().now();) {
+    waiting.begin();
     if (table_.wait_for_others(until) == Wake::canceled) return;
+  }
 }
 
 /// The sender's cache knows nothing of this change. The change need not wait: the callback precedes

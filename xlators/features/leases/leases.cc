@@ -13,6 +13,7 @@
 #include "core/keys.h"
 #include "core/lease.h"
 #include "core/xlator.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/local_file.h"
 #include "protocol/lock_keys.h"
 #include "xlators/features/leases/fop_access.h"
@@ -152,6 +153,8 @@ Result<Void> Leases::admit(const Owner& owner, const InodePtr& inode, Access acc
   const auto is_over = [&] {
     return !leases->forbids(owner, access) || owner.client->slots().get<Disconnected>(index());
   };
+  MessageWait waiting(owner.client);
+  waiting.begin();
   if (find(*inode)->changed.wait_until(is_over) != Wake::signaled) return raise(Errno::intr);
   if (leases->forbids(owner, access)) return raise(Errno::notconn);
   return Void{};

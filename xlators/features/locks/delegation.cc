@@ -107,10 +107,11 @@ Result<Void> Locks::await_return(InodeLocks& locks, Nanos deadline) {
 
 /// A blocking request waits in the queue instead, where it can be interrupted. The reclaim of
 /// another claimant is refused whatever the holder sends.
-Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, std::uint64_t claimant) {
+Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, const PosixLock& wanted) {
   const bool is_reclaim = op.xdata.contains(keys::lock_reclaim);
+  MessageWait waiting(wanted.holder.client);
   while (const std::optional<PosixLock>& held = locks.posix.delegation) {
-    const bool is_own = held->claimant == claimant;
+    const bool is_own = held->claimant == wanted.claimant;
     if (is_own && held->is_kept()) {
       if (is_reclaim) break;
       end_delegation(locks);  // a client reclaims all its locks before it asks for new ones
@@ -120,6 +121,7 @@ Result<Void> Locks::await_return_for(const Lk& op, InodeLocks& locks, std::uint6
     recall(locks);
     const Nanos deadline = *locks.recalled_at + (held->is_kept() ? recall_timeout : keep_time);
     if ((is_reclaim ? !is_own : op.cmd == LockCmd::setlkw) || lane().now() >= deadline) break;
+    waiting.begin();
     if (locks.delegation_ended.wait(deadline) == Wake::canceled) return raise(Errno::intr);
   }
   return Void{};
@@ -134,6 +136,8 @@ void Locks::recall_after_change(const Call& call, Inode& inode) {
   const std::optional<PosixLock>& held = locks->posix.delegation;
   if (!held || is_same_client(held->holder.client, call.client)) return;
   reached("a change by another client recalls a lock delegation");
+  MessageWait waiting(call.client);
+  waiting.begin();
   // The change has been made. The wait fails only if nobody awaits the reply any more.
   (void)await_return(*locks, held->granted_at + lock_delegation::term);
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/xlator.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/fops/effects.h"
 #include "xlators/features/locks/change_order.h"
 #include "xlators/features/locks/counts.h"
@@ -228,8 +229,8 @@ class Locks final : public EveryFopXlator<Locks> {
   /// Recalls the delegation, if there is one, and waits for its end or for `deadline`.
   /// errors  intr. Suspends.
   Result<Void> await_return(InodeLocks& locks, Nanos deadline);
-  /// As await_return(), before a request of `claimant` is compared with the file's locks.
-  Result<Void> await_return_for(const Lk& op, InodeLocks& locks, std::uint64_t claimant);
+  /// As await_return(), before the `wanted` lock is compared with the file's locks.
+  Result<Void> await_return_for(const Lk& op, InodeLocks& locks, const PosixLock& wanted);
   /// Returns when no delegation can hide the caller's change from the next lock holder. Suspends.
   void recall_after_change(const Call& call, Inode& inode);
   /// Keeps the delegation of a client whose connection has ended for as long as it may be in use.

@@ -50,7 +50,9 @@ Errno Locks::admit_enforced(InodeLocks& locks, const PosixLock& io) const {
 }
 
 Errno Locks::wait_for_io(InodeLocks& locks, const PosixLock& io) {
+  MessageWait waiting(io.holder.client);
   while (has_mandatory_locking() && locks.posix.io_conflict(io)) {
+    waiting.begin();
     Ticket ticket;
     const auto place = locks.posix.enqueue({.lock = io, .is_io = true, .ticket = &ticket});
     list(locks);

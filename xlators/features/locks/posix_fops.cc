@@ -76,7 +76,7 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
                            .claimant = claimant_of(call, op)};
     record_use(*locks, call);
     if (!op.xdata.contains(keys::lock_reclaim)) TRY_VOID(await_closing_holder(*locks, wanted));
-    TRY_VOID(await_return_for(op, *locks, wanted.claimant));
+    TRY_VOID(await_return_for(op, *locks, wanted));
     conflicting = locks->posix.conflict(wanted);
     if (conflicting) locks->contended_at = lane().now();
   }
@@ -115,7 +115,7 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
     return raise(Errno::again);
   record_use(locks, call);
   if (op.cmd == LockCmd::setlk && !is_reclaim) TRY_VOID(await_closing_holder(locks, wanted));
-  TRY_VOID(await_return_for(op, locks, wanted.claimant));
+  TRY_VOID(await_return_for(op, locks, wanted));
   const bool wants_delegation = asks_for_delegation(locks, op);
   wanted.fd_number = assign_fd_number(*op.fd);
   wanted.asked_at = wanted.granted_at = lane().now();
@@ -149,9 +149,11 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
 /// flush that precedes it does not show whether a duplicate of the fd remains. Suspends.
 Result<Void> Locks::await_closing_holder(InodeLocks& locks, const PosixLock& wanted) {
   const Nanos end = lane().now() + release_time;
+  MessageWait waiting(wanted.holder.client);
   while (const PosixLock* held = locks.posix.conflict(wanted)) {
     const Nanos deadline = std::min(held->release_due, end);
     if (deadline <= lane().now()) break;
+    waiting.begin();
     if (locks.posix_changed.wait(deadline) == Wake::canceled) return raise(Errno::intr);
   }
   return Void{};

@@ -84,7 +84,7 @@ Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFile
     return is_file_lock(domain) ? on_file_lock != OnFileLock::proceed
                                 : !precedes_name_locks(domain);
   };
-  for (;;) {
+  for (MessageWait waiting(call.client);;) {
     if (on_file_lock == OnFileLock::fail && locks.has_other_range_holder({}, is_file_lock)) {
       Error yielded(Errno::busy, name());
       yielded.xdata.set_int(file_lock::yields, 1);
@@ -97,6 +97,7 @@ Result<Void> Locks::wait_for_holders(const Call& call, InodeLocks& locks, OnFile
     for (RangeDomain& domain : locks.range_domains)
       collect_notices(locks, domain, everything, notices);
     send(notices);
+    waiting.begin();
     const Wake wake = locks.range_locks_changed.wait(deadline);
     // protocol/server sets the deadline when the connection ends.
     if (wake == Wake::canceled || call.deadline <= lane().now()) return raise(Errno::intr);

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "core/reached.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
@@ -16,11 +17,36 @@
 namespace ashlar::name_votes {
 namespace {
 
-/// How long a request waits for the owner of a change, before its own client decides that change.
-constexpr Nanos owner_timeout = std::chrono::seconds(5);
+/// How long a request waits for a change that is in progress, before its client looks for a
+/// deadlock.
+constexpr Nanos usual_wait = std::chrono::seconds(5);
 /// The same for a change that waits for one with a lower ID. Two changes that reach the bricks in
 /// different orders wait for each other, and every such cycle has a wait of this kind.
-constexpr Nanos deadlock_timeout = std::chrono::milliseconds(50);
+constexpr Nanos short_wait = std::chrono::milliseconds(50);
+/// Both waits double, but stay well below the frame timeout.
+constexpr Nanos wait_max = std::chrono::minutes(10);
+/// How often a waiting request checks that its own client and the owners are still there.
+constexpr Nanos check_interval = std::chrono::milliseconds(250);
+
+/// A request that may have to wait for outcomes.
+struct Request {
+  Call& call;
+  std::uint64_t rejections = 0;  ///< See rejections_key.
+  ChangeId change = 0;           ///< Its ID, if it is a recorded change.
+};
+
+/// A listing of a busy directory ends only if it outlasts the changes that it has met, so the wait
+/// doubles with each rejection. It also doubles with each repetition of the awaited change, because
+/// a client of 0.4.0 aborts that change after any rejection.
+Nanos patience(const Request& request, const Record& awaited) {
+  constexpr std::uint64_t doublings_max = 14;
+  const bool may_overtake = awaited.change.id < request.change && !awaited.is_being_decided();
+  const std::uint64_t doublings =
+      std::min(request.rejections, doublings_max) + (awaited.change.id >> repeats_shift);
+  return std::min(
+      (may_overtake ? short_wait : usual_wait) * (1 << std::min(doublings, doublings_max)),
+      wait_max);
+}
 
 Name name_of(const Loc& loc) { return {loc.pargfid(), loc.name}; }
 
@@ -93,15 +119,19 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
     }
     if (!call.client) return next(call, op);
     take_decisions(call, op.xdata);
+    const auto rejections =
+        static_cast<std::uint64_t>(op.xdata.get_int(rejections_key).value_or(0));
+    op.xdata.erase(rejections_key);
+    const Request request{call, rejections};
     if constexpr (EntryWriteOrPut<F>)
-      return change(call, op);
+      return change(request, op);
     else if constexpr (AnyOf<F, Readdir, Readdirp>)
-      return list(call, op);
+      return list(request, op);
     else if constexpr (AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr,
                              Xattrop, Fxattrop>)
-      return change_attributes(call, op);
+      return change_attributes(request, op);
     else
-      return serve(call, op);
+      return serve(request, op);
   }
 
  private:
@@ -113,23 +143,28 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Ipc::Reply list_older_clients() const;
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Selector& selects);
-  Result<Void> await(const Call& call, Access access, const Selector& selects, ChangeId waiter = 0);
-  Result<Void> confirm(const Call& call, Access access, std::uint64_t rollbacks_before,
-                       const Selector& selects, ChangeId waiter = 0);
+  Result<Void> wait_for(const Request& request, const std::vector<RecordPtr>& records);
+  Result<Void> await(const Request& request, Access access, const Selector& selects);
+  Result<Void> confirm(const Request& request, Access access, std::uint64_t rollbacks_before,
+                       const Selector& selects);
+  std::unexpected<Error> reject(const Request& request, const std::vector<RecordPtr>& records);
+  void request_decision();
   std::unexpected<Error> undecided(const std::vector<Change>& changes) const;
+  std::unexpected<Error> in_progress(const Request& request,
+                                     const std::vector<Change>& changes) const;
   std::unexpected<Error> too_late() const;
-  Result<RecordPtr> admit(const Call& call, Dict& xdata, const Effect& effect);
+  Result<RecordPtr> admit(Request request, Dict& xdata, const Effect& effect);
 
   template <class F>
-  Result<typename F::Reply> change(Call& call, F& op);
+  Result<typename F::Reply> change(const Request& request, F& op);
   template <class F>
-  Result<typename F::Reply> change_attributes(Call& call, F& op);
+  Result<typename F::Reply> change_attributes(const Request& request, F& op);
   template <class F>
-  Result<Readdir::Reply> list(Call& call, F& op);
+  Result<Readdir::Reply> list(const Request& request, F& op);
   template <class F>
-  Result<typename F::Reply> serve(Call& call, F& op);
-  Result<Lookup::Reply> serve(Call& call, Lookup& op);
-  Result<Ipc::Reply> serve(Call& call, Ipc& op);
+  Result<typename F::Reply> serve(const Request& request, F& op);
+  Result<Lookup::Reply> serve(const Request& request, Lookup& op);
+  Result<Ipc::Reply> serve(const Request& request, Ipc& op);
 
   const Options options_;
   /// The clients that have looked something up without a session.
@@ -137,7 +172,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   std::uint64_t attribute_changes_ = 0;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
-  SnapshotHold snapshot_{table_};
+  SnapshotHold snapshot_{table_, [this] { request_decision(); }};
 };
 
 Ipc::Reply NameRecords::list_older_clients() const {
@@ -154,7 +189,7 @@ void NameRecords::take_decisions(const Call& call, Dict& xdata) {
   const auto decisions = find<std::vector<Decision>>(xdata, decided_key);
   if (!xdata.erase(decided_key) || !decisions) return;
   table_.session_of(call.client);
-  for (const Decision& decision : *decisions) table_.learn(decision);
+  table_.learn_from(call.client, *decisions);
 }
 
 // --- Waiting for outcomes -----------------------------------------------------------------------
@@ -168,63 +203,95 @@ Result<std::vector<RecordPtr>> NameRecords::select(const Selector& selects) {
       matching.push_back(record);
   for (const RecordPtr& record : matching) {
     TRY(const bool counts,
-        record->is_running ? names_.shows(Effect(record->undo->effect)) : Result<bool>(true));
+        record->is_running() ? names_.shows(Effect(record->undo->effect)) : Result<bool>(true));
     if (counts) effective.push_back(record);
   }
   return effective;
 }
 
-/// Waits until the records that are selected now are no longer pending. `waiter` is the ID of
-/// the request, if that is a recorded change.
-/// errors  busy: see undecided_key
-Result<Void> NameRecords::await(const Call& call, Access access, const Selector& selects,
-                                ChangeId waiter) {
-  if (table_.pending().empty()) return Void{};
-  TRY(const std::vector<RecordPtr> records, select(selects));
-  const auto is_worth_waiting = [this](const RecordPtr& record) {
-    return record->undo && (record->is_rolling_back || table_.owner_of(record->change));
-  };
-  const auto is_over = [&] { return std::ranges::none_of(records, is_worth_waiting); };
-  table_.changed.wait_until(is_over, lane().now() + deadlock_timeout);
-  for (const RecordPtr& record : records)
-    if (is_worth_waiting(record) && record->change.id < waiter && !record->is_being_decided()) {
-      reached("name records: a change overtakes one with a lower ID");
-      return undecided({record->change});
-    }
-  // The server ends the deadlines of a lost client's requests, and its session once they are over.
-  for (const Nanos end = lane().now() + owner_timeout; !is_over() && lane().now() < end;)
-    if (call.deadline <= lane().now() ||
-        table_.changed.wait(lane().now() + deadlock_timeout) == Wake::canceled)
+/// Waits while any of the records is in progress, but no longer than patience() allows.
+/// errors  busy: too many requests of the client are waiting · notconn
+Result<Void> NameRecords::wait_for(const Request& request, const std::vector<RecordPtr>& records) {
+  const Nanos began = lane().now();
+  if (request.change != 0)
+    for (const RecordPtr& record : records)
+      if (record->undo) record->waiters.insert(request.change);
+  for (MessageWait waiting(request.call.client);;) {
+    Nanos end = never;
+    for (const RecordPtr& record : records)
+      if (table_.is_in_progress(*record)) end = std::min(end, began + patience(request, *record));
+    if (end == never || end <= lane().now()) return Void{};
+    if (!waiting.begin() && table_.has_session(request.call.client))
+      return in_progress(request, {});
+    // The server ends the deadlines of a lost client's requests, and its session once they are over.
+    if (request.call.deadline <= lane().now() ||
+        table_.changed.wait(std::min(end, lane().now() + check_interval)) == Wake::canceled)
       return raise(Errno::notconn, "the client no longer waits for the request");
-  std::vector<Change> left;
-  for (const RecordPtr& record : records)
-    if (record->undo) left.push_back(record->change);
-  if (left.empty()) return Void{};
-  if (const auto slow = std::ranges::find_if(records, is_worth_waiting); slow != records.end()) {
-    reached("name records: a request stops waiting for a connected owner");
-    const Name& name = (*slow)->undo->effect.name;
-    log_.info("a request stops waiting for the client that is changing <gfid:{}>/{}",
-              name.directory.text(), name.name);
   }
-  if (table_.has_session(call.client)) return undecided(left);
+}
+
+/// Waits until the records that are selected now are no longer pending.
+/// errors  busy: see undecided_key
+Result<Void> NameRecords::await(const Request& request, Access access, const Selector& selects) {
+  if (table_.pending().empty()) return Void{};
+  TRY(std::vector<RecordPtr> left, select(selects));
+  TRY_VOID(wait_for(request, left));
+  std::erase_if(left, [](const RecordPtr& record) { return !record->undo; });
+  if (left.empty()) return Void{};
+  if (table_.has_session(request.call.client)) return reject(request, left);
   if (access == Access::to_object) return Void{};
   reached("name records: an older client ends the record of a change");
-  for (const Change& one : left) table_.learn({one.id, Outcome::abandoned});
+  for (const RecordPtr& record : left) table_.learn({record->change.id, Outcome::abandoned});
   return table_.flush();
 }
 
 /// As await(), for a reply that is complete. It may show a change that has been rolled back since.
-Result<Void> NameRecords::confirm(const Call& call, Access access, std::uint64_t rollbacks_before,
-                                  const Selector& selects, ChangeId waiter) {
-  TRY_VOID(await(call, access, selects, waiter));
-  if (table_.rollbacks() != rollbacks_before && table_.has_session(call.client))
+Result<Void> NameRecords::confirm(const Request& request, Access access,
+                                  std::uint64_t rollbacks_before, const Selector& selects) {
+  TRY_VOID(await(request, access, selects));
+  if (table_.rollbacks() != rollbacks_before && table_.has_session(request.call.client))
     return undecided({});
   return Void{};
+}
+
+/// Asks the client to decide those of the pending records that are stranded. If there are none, it
+/// is to look for a deadlock.
+std::unexpected<Error> NameRecords::reject(const Request& request,
+                                           const std::vector<RecordPtr>& records) {
+  std::vector<Change> stranded, others;
+  for (const RecordPtr& record : records) {
+    const bool is_stranded = table_.is_stranded(*record);
+    (is_stranded ? stranded : others).push_back(record->change);
+    if (!is_stranded || record->outcome != Outcome::undecided || !table_.owner_of(record->change))
+      continue;
+    reached("name records: a request stops waiting for a silent owner");
+    const Name& name = record->undo->effect.name;
+    log_.info("a request stops waiting for the silent client that is changing <gfid:{}>/{}",
+              name.directory.text(), name.name);
+  }
+  if (stranded.empty()) return in_progress(request, others);
+  if (const ClientLink* link = ClientLink::of(request.call.client); link && link->is_read_only)
+    request_decision();
+  return undecided(stranded);
+}
+
+void NameRecords::request_decision() {
+  reached("name records: a brick asks the daemon to decide a change");
+  CacheInvalidation event;
+  event.xdata.set_int(decision_due_key, 1);
+  notify_parents(event);
 }
 
 std::unexpected<Error> NameRecords::undecided(const std::vector<Change>& changes) const {
   auto refusal = raise(Errno::busy, "the outcome of a change of names is not decided yet");
   refusal.error().xdata.set_bytes(undecided_key, encode(changes));
+  return refusal;
+}
+
+std::unexpected<Error> NameRecords::in_progress(const Request& request,
+                                                const std::vector<Change>& changes) const {
+  auto refusal = undecided(changes);
+  refusal.error().xdata.set_bytes(in_progress_key, encode(request.change));
   return refusal;
 }
 
@@ -238,34 +305,39 @@ std::unexpected<Error> NameRecords::too_late() const {
 
 /// Waits for the changes on which this one depends, and records it. Returns null if the request
 /// asks for no record, or cannot change a name.
-Result<RecordPtr> NameRecords::admit(const Call& call, Dict& xdata, const Effect& effect) {
+Result<RecordPtr> NameRecords::admit(Request request, Dict& xdata, const Effect& effect) {
   std::optional<Change> wanted = find<Change>(xdata, change_key);
   if (xdata.erase(change_key) && !wanted) return raise(Errno::inval, "the change is malformed");
+  if (wanted) request.change = wanted->id;
   Result<Undo> undo = Undo{.effect = effect};
-  do {
+  for (;;) {
     const std::uint64_t rollbacks = table_.rollbacks();
     if (wanted || !table_.pending().empty()) undo = names_.prepare_undo(effect);
     // Heal removes objects without a gfid, which a lookup rejects.
     if (!undo && !wanted) undo = Undo{.effect = effect};
     if (!undo) return std::unexpected(undo.error());
-    TRY_VOID(confirm(
-        call, Access::to_names, rollbacks,
-        [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); },
-        wanted ? wanted->id : 0));
-  } while (wanted && snapshot_.delays(wanted->id));
+    TRY_VOID(confirm(request, Access::to_names, rollbacks,
+                     [&](const Undo& earlier, bool) { return depends_on(*undo, earlier); }));
+    if (!wanted || !snapshot_.holds(wanted->id)) break;
+    // The snapshot waits for the outcomes of earlier changes, which may follow on this connection.
+    MessageWait waiting(request.call.client);
+    if (!waiting.begin()) return in_progress(request, {});
+    snapshot_.await_release(wanted->id);
+  }
   if (!wanted || undo->effect.before == undo->effect.after) {
     TRY_VOID(table_.flush());  // a start must not take an earlier record for pending
     return RecordPtr();
   }
-  TRY(RecordPtr record, table_.begin(call.client, *std::move(wanted), *std::move(undo)));
+  TRY(RecordPtr record, table_.begin(request.call.client, *std::move(wanted), *std::move(undo)));
   if (!record) return too_late();
   return record;
 }
 
 template <class F>
-Result<typename F::Reply> NameRecords::change(Call& call, F& op) {
+Result<typename F::Reply> NameRecords::change(const Request& request, F& op) {
+  Call& call = request.call;
   const std::uint64_t changes_before = attribute_changes_;
-  TRY(const RecordPtr record, admit(call, op.xdata, requested_effect(op)));
+  TRY(const RecordPtr record, admit(request, op.xdata, requested_effect(op)));
   if (!record) return next(call, op);
   const Effect& effect = record->undo->effect;
   const Result<Void> saved =
@@ -281,11 +353,11 @@ Result<typename F::Reply> NameRecords::change(Call& call, F& op) {
 }
 
 template <class F>
-Result<typename F::Reply> NameRecords::change_attributes(Call& call, F& op) {
+Result<typename F::Reply> NameRecords::change_attributes(const Request& request, F& op) {
   const Inode* inode = target_inode(op);
   const Gfid object = inode != nullptr ? inode->gfid() : Gfid::null();
   const bool may_be_directory = inode != nullptr && inode->type() != S_IFREG;
-  Result<typename F::Reply> reply = serve(call, op);
+  Result<typename F::Reply> reply = serve(request, op);
   ++attribute_changes_;
   if (reply) TRY_VOID(table_.save_attributes(object));
   // A start would take a removal that has ended for pending, and restore the old attributes.
@@ -297,7 +369,8 @@ Result<typename F::Reply> NameRecords::change_attributes(Call& call, F& op) {
 
 /// The lookup of a directory precedes its listing, which one brick serves, and its heal, which goes
 /// by the blame that an outcome can still change. It therefore awaits the changes within it too.
-Result<Lookup::Reply> NameRecords::serve(Call& call, Lookup& op) {
+Result<Lookup::Reply> NameRecords::serve(const Request& request, Lookup& op) {
+  Call& call = request.call;
   // The outcome may be waiting for the lagging brick that this lookup lets its client leave.
   if (op.xdata.contains(lag::pending) || op.xdata.erase(undecided_key)) return next(call, op);
   const std::optional<Name> wanted =
@@ -311,25 +384,26 @@ Result<Lookup::Reply> NameRecords::serve(Call& call, Lookup& op) {
            (wanted && (undo.has_name(*wanted) || undo.effect.before == wanted->directory)) ||
            (knows_records && undo.is_within(object) && (!has_owner || call.pid == pids::self_heal));
   };
-  TRY_VOID(await(call, access, is_shown));
+  TRY_VOID(await(request, access, is_shown));
   const std::uint64_t rollbacks = table_.rollbacks();
   Result<Lookup::Reply> reply = next(call, op);
   if (reply) object = reply->stat.gfid;
-  TRY_VOID(confirm(call, access, rollbacks, is_shown));
+  TRY_VOID(confirm(request, access, rollbacks, is_shown));
   return reply;
 }
 
 /// A busy directory always has pending changes, so the brick lists it first and waits afterwards.
 template <class F>
-Result<Readdir::Reply> NameRecords::list(Call& call, F& op) {
+Result<Readdir::Reply> NameRecords::list(const Request& request, F& op) {
+  Call& call = request.call;
   if (!op.fd) return next(call, op);
   const Gfid directory = op.fd->gfid();
-  TRY_VOID(await(call, Access::to_names, [&](const Undo& undo, bool has_owner) {
+  TRY_VOID(await(request, Access::to_names, [&](const Undo& undo, bool has_owner) {
     return !has_owner && undo.is_within(directory);
   }));
   const std::uint64_t rollbacks = table_.rollbacks();
   Result<Readdir::Reply> reply = next(call, op);
-  TRY_VOID(confirm(call, Access::to_names, rollbacks, [&](const Undo& undo, bool) {
+  TRY_VOID(confirm(request, Access::to_names, rollbacks, [&](const Undo& undo, bool) {
     const auto is_changed = [&](const DirEntry& entry) { return undo.has_object(entry.stat.gfid); };
     return undo.is_within(directory) || undo.effect.before == directory ||
            (reply && std::ranges::any_of(reply->entries, is_changed));
@@ -338,30 +412,34 @@ Result<Readdir::Reply> NameRecords::list(Call& call, F& op) {
 }
 
 template <class F>
-Result<typename F::Reply> NameRecords::serve(Call& call, F& op) {
+Result<typename F::Reply> NameRecords::serve(const Request& request, F& op) {
+  Call& call = request.call;
   const Inode* inode = target_inode(op);
   if (inode == nullptr || table_.pending().empty()) return next(call, op);
   const Gfid object = inode->gfid();
   // An anonymous descriptor reaches a held file, whose removal may have been acknowledged.
   if constexpr (AnyOf<F, Read, Write, Ftruncate, Fallocate, Discard, Zerofill, Seek, Fstat>)
     if (op.fd->is_anonymous())
-      TRY_VOID(await(call, Access::to_object,
+      TRY_VOID(await(request, Access::to_object,
                      [&](const Undo& undo, bool) { return undo.effect.before == object; }));
   const std::uint64_t rollbacks = table_.rollbacks();
   Result<typename F::Reply> reply = next(call, op);
   if (is_gone(reply))
-    TRY_VOID(confirm(call, Access::to_object, rollbacks, [&](const Undo& undo, bool has_owner) {
+    TRY_VOID(confirm(request, Access::to_object, rollbacks, [&](const Undo& undo, bool has_owner) {
       return !has_owner && undo.effect.before == object;
     }));
   return reply;
 }
 
-Result<Ipc::Reply> NameRecords::serve(Call& call, Ipc& op) {
+Result<Ipc::Reply> NameRecords::serve(const Request& request, Ipc& op) {
+  Call& call = request.call;
   Ipc::Reply reply;
   if (op.op == hello_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.session_of(call.client)));
   } else if (op.op == list_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.without_owner()));
+  } else if (op.op == progress_ipc) {
+    reply.xdata.set_bytes(message_key, encode(table_.progress()));
   } else if (op.op == propose_ipc) {
     const std::optional<Proposal> proposal = find<Proposal>(op.xdata);
     if (!proposal) return raise(Errno::inval, "the proposal is malformed");

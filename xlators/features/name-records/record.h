@@ -2,7 +2,9 @@
 #pragma once
 
 #include <memory>
+#include <set>
 
+#include "core/fiber.h"
 #include "core/inode.h"
 #include "protocol/names/name_votes.h"
 
@@ -46,10 +48,12 @@ struct Record {
   // The log does not have the following members.
   /// A start derives this from the names, which nothing else changes while the record is pending.
   bool is_done = false;
-  bool is_running = false;
+  const Fiber* runner = nullptr;  ///< Set while the brick carries the change out.
   bool is_rolling_back = false;
-  InodePtr held;  ///< The file that loses a name; see held_files.h.
+  InodePtr held;               ///< The file that loses a name; see held_files.h.
+  std::set<ChangeId> waiters;  ///< See Progress.
 
+  bool is_running() const { return runner != nullptr; }
   bool is_being_decided() const { return promised != 0 || outcome != Outcome::undecided; }
   bool is_obsolete() const { return !undo && !is_being_decided(); }
 };

@@ -7,10 +7,16 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
 
 namespace ashlar::name_votes {
 namespace {
+
+/// An owner that has not answered a ping for this long counts as gone.
+constexpr Nanos silence_max = std::chrono::seconds(5);
+/// A change that has waited this long for another client may be waiting in a cycle.
+constexpr Nanos blocked_after = std::chrono::seconds(5);
 
 struct SessionSlot final : Slot {
   std::uint64_t number = 0;
@@ -94,6 +100,7 @@ Session RecordTable::session_of(const ClientPtr& client) {
     number = owner_.lane().random() | 1;
     peers_[number].client = client;
   }
+  if (ClientLink* link = ClientLink::of(client)) link->may_own_changes |= !link->is_read_only;
   return {.log = file_.id(), .number = number};
 }
 
@@ -109,13 +116,47 @@ ClientPtr RecordTable::owner_of(const Change& change) const {
   return is_at_work ? peer->second.client : ClientPtr();
 }
 
+bool RecordTable::is_in_progress(const Record& record) const {
+  if (!record.undo) return false;
+  if (record.outcome != Outcome::undecided || record.is_rolling_back)
+    return record.is_running() || record.is_rolling_back;
+  const ClientPtr owner = owner_of(record.change);
+  ClientLink* link = ClientLink::of(owner);
+  if (link == nullptr) return static_cast<bool>(owner);
+  // A ping can also be late because it is queued behind replies, so a repeated change gets longer.
+  const std::uint64_t doublings = std::min<std::uint64_t>(record.change.id >> repeats_shift, 3);
+  return link->probe() < silence_max * (1 << doublings);
+}
+
+bool RecordTable::may_decide(const ClientPtr& client, const Change& change) const {
+  const ClientLink* link = ClientLink::of(client);
+  if (link == nullptr || !link->is_read_only) return true;
+  const auto session = std::ranges::find(change.sessions, file_.id(), &Session::log);
+  return session != change.sessions.end() && session->number == number_of(client.get());
+}
+
 std::vector<Change> RecordTable::without_owner() const {
   constexpr std::size_t changes_max = 1024;
   std::vector<Change> changes;
+  for (const RecordPtr& record : pending_ | std::views::values)
+    if (changes.size() < changes_max && is_stranded(*record)) changes.push_back(record->change);
   for (const RecordPtr& record : records_ | std::views::values)
-    if (changes.size() < changes_max && !owner_of(record->change))
+    if (changes.size() < changes_max && !record->undo && !owner_of(record->change))
       changes.push_back(record->change);
   return changes;
+}
+
+std::vector<Progress> RecordTable::progress() const {
+  std::vector<Progress> all;
+  for (const auto& [id, record] : pending_) {
+    const ClientLink* link = ClientLink::of(owner_of(record->change));
+    all.push_back({.id = id,
+                   .is_done = record->is_done,
+                   .is_blocked = link != nullptr && record->is_running() &&
+                                 link->time_waited(*record->runner) > blocked_after,
+                   .waiters = {record->waiters.begin(), record->waiters.end()}});
+  }
+  return all;
 }
 
 // --- The change ---------------------------------------------------------------------------------
@@ -129,7 +170,7 @@ Result<Void> RecordTable::hold_file(Record& record) {
 Result<RecordPtr> RecordTable::begin(const ClientPtr& client, Change change, Undo undo) {
   if (records_.contains(change.id) || !client || owner_of(change) != client) return RecordPtr();
   auto record = std::make_shared<Record>(
-      Record{.change = std::move(change), .undo = std::move(undo), .is_running = true});
+      Record{.change = std::move(change), .undo = std::move(undo), .runner = &this_fiber::get()});
   store(record);
   Result<Void> ready = hold_file(*record);
   if (ready) ready = file_.flush();
@@ -139,7 +180,7 @@ Result<RecordPtr> RecordTable::begin(const ClientPtr& client, Change change, Und
 }
 
 bool RecordTable::end(const RecordPtr& record, bool has_changed) {
-  record->is_running = false;
+  record->runner = nullptr;
   // With a promise, this brick has answered that it has not carried out the change.
   record->is_done = has_changed && record->promised == 0;
   if (!has_changed)
@@ -175,6 +216,8 @@ Result<Answer> RecordTable::answer(const ClientPtr& client, const Proposal& prop
   const auto known = records_.find(change.id);
   const RecordPtr record =
       known != records_.end() ? known->second : std::make_shared<Record>(Record{.change = change});
+  if (!may_decide(client, record->change))
+    return fail(Errno::perm, owner_.name(), "a read-only client may decide only its own changes");
   const bool is_vote = vote.outcome != Outcome::undecided;
   // A vote needs its own promise, or an owner at work. Its record may have been removed otherwise.
   const bool is_valid = vote.ballot == owner_ballot
@@ -202,10 +245,17 @@ void RecordTable::learn(const Decision& decision) {
   const RecordPtr record = known->second;
   const bool is_new = record->outcome == Outcome::undecided;
   if (is_new) record->outcome = decision.outcome;
-  const bool is_due = record->undo && !record->is_running && !record->is_rolling_back;
+  const bool is_due = record->undo && !record->is_running() && !record->is_rolling_back;
   if (is_due && record->is_done && record->outcome != Outcome::aborted) return finish(record);
   if (is_new) store(record);
   if (is_due) roll_back(record);
+}
+
+void RecordTable::learn_from(const ClientPtr& client, const std::vector<Decision>& decisions) {
+  for (const Decision& decision : decisions)
+    if (const auto known = records_.find(decision.id);
+        known != records_.end() && may_decide(client, known->second->change))
+      learn(decision);
 }
 
 /// After a failure the record stays pending, and the next client that meets it causes a retry.
@@ -226,6 +276,7 @@ void RecordTable::roll_back(const RecordPtr& record) {
 
 void RecordTable::finish(const RecordPtr& record) {
   record->undo.reset();
+  record->waiters.clear();
   store(record);
   changed.notify_all();
   const InodePtr file = std::exchange(record->held, {});
@@ -239,9 +290,10 @@ void RecordTable::finish(const RecordPtr& record) {
 }
 
 Result<Void> RecordTable::receive(const ClientPtr& client, const Notice& notice) {
-  for (const Decision& decision : notice.decided) learn(decision);
+  learn_from(client, notice.decided);
   for (const ChangeId id : notice.obsolete)
-    if (records_.contains(id) && !pending_.contains(id))
+    if (records_.contains(id) && !pending_.contains(id) &&
+        may_decide(client, records_.at(id)->change))
       store(std::make_shared<Record>(Record{.change = {.id = id}}));
   if (const auto peer = peers_.find(number_of(client.get())); peer != peers_.end())
     peer->second.ended_below = std::max(peer->second.ended_below, notice.ended_below);

@@ -24,6 +24,11 @@ class RecordTable {
   void end_session(Client& client);
   /// Returns the client that is still at work on the change, or null.
   ClientPtr owner_of(const Change& change) const;
+  /// Whether the record is pending, and its owner or this brick is going to end that state. An
+  /// owner counts however slow it is, for as long as it answers pings.
+  bool is_in_progress(const Record& record) const;
+  /// Whether the record stays pending until another client acts.
+  bool is_stranded(const Record& record) const { return record.undo && !is_in_progress(record); }
 
   /// Records a change that `client` is about to make. Returns null if it comes too late.
   Result<RecordPtr> begin(const ClientPtr& client, Change change, Undo undo);
@@ -33,11 +38,16 @@ class RecordTable {
   /// errors  stale: the removal has overtaken that change
   Result<Void> save_attributes(const Gfid& object);
 
+  /// errors  perm: the client is read-only, and the change is not its own
   Result<Answer> answer(const ClientPtr& client, const Proposal& proposal);
   /// Applies an outcome. Only an abort suspends.
   void learn(const Decision& decision);
+  /// Applies the outcomes that the client may report.
+  void learn_from(const ClientPtr& client, const std::vector<Decision>& decisions);
   Result<Void> receive(const ClientPtr& client, const Notice& notice);
+  /// Returns the stranded changes, followed by the others that their owners have left.
   std::vector<Change> without_owner() const;
+  std::vector<Progress> progress() const;
   Result<Void> flush() { return file_.flush(); }
 
   const std::map<ChangeId, RecordPtr>& pending() const { return pending_; }
@@ -54,6 +64,7 @@ class RecordTable {
 
   Result<Void> read_log(const std::string& path, const std::string& cache_epoch);
   std::uint64_t number_of(Client* client) const;
+  bool may_decide(const ClientPtr& client, const Change& change) const;
   RecordLog::Entries snapshot() const;
   void store(const RecordPtr& record);
   Result<Void> hold_file(Record& record);

@@ -3,6 +3,8 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <functional>
 #include <ranges>
 #include <string>
 
@@ -14,18 +16,17 @@ namespace ashlar::name_votes {
 
 class SnapshotHold {
  public:
-  explicit SnapshotHold(RecordTable& table) : table_(table) {}
+  /// `request_decision` has the self-heal daemon decide the stranded changes.
+  SnapshotHold(RecordTable& table, std::function<void()> request_decision)
+      : table_(table), request_decision_(std::move(request_decision)) {}
 
-  /// Waits while the change is held back, and returns whether it was.
-  bool delays(ChangeId change) {
-    const auto may_pass = [&] {
-      return Lane::current().now() >= held_until_ ||
-             admitted_.contains(fmt::format(" {} ", change));
-    };
-    if (may_pass()) return false;
+  bool holds(ChangeId change) const {
+    return Lane::current().now() < held_until_ && !admitted_.contains(fmt::format(" {} ", change));
+  }
+  /// Waits while the change is held back.
+  void await_release(ChangeId change) {
     const Shield shield;
-    table_.changed.wait_until(may_pass, held_until_);
-    return true;
+    table_.changed.wait_until([&] { return !holds(change); }, held_until_);
   }
 
   /// Receives each request of a capture, and returns the fields to add to its reply. May suspend.
@@ -43,6 +44,8 @@ class SnapshotHold {
     } else if (request == requests::finish_names) {
       admitted_ = fmt::format(" {} ", question.get_text(capture::fields::changes).value_or(""));
       table_.changed.notify_all();
+      const auto is_stranded = [this](const auto& one) { return table_.is_stranded(*one.second); };
+      if (std::ranges::any_of(table_.pending(), is_stranded)) request_decision_();
       table_.changed.wait_until([this] { return table_.pending().empty(); }, now + finish_time);
     } else if (request == requests::pause) {
       has_undecided_ = !table_.pending().empty();
@@ -60,6 +63,7 @@ class SnapshotHold {
 
  private:
   RecordTable& table_;
+  const std::function<void()> request_decision_;
   Nanos held_until_ = Nanos::min();
   std::string admitted_;        ///< IDs, each between blanks.
   bool has_undecided_ = false;  ///< At the pause of the last capture.

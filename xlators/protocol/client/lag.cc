@@ -5,6 +5,7 @@
 
 #include "core/reached.h"
 #include "core/report.h"
+#include "protocol/names/name_votes.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -71,9 +72,10 @@ void LagWatch::handle_notice(const Dict& notice) {
     for (ProtocolClient* brick : client_.all_bricks())
       if (brick->name() == *left) brick->lag_.send_check(request);
   }
-  if (notice.contains(lag::heal_due)) {
+  for (const KeyName due : {lag::heal_due, name_votes::decision_due_key}) {
+    if (!notice.contains(due)) continue;
     CacheInvalidation report;
-    report.xdata.set_int(lag::heal_due, 1);
+    report.xdata.set_int(due, 1);
     client_.notify_parents(report);
   }
   is_stalled_ = notice.contains(lag::is_stalled);

@@ -35,7 +35,7 @@ Result<Void> Server::admit(Connection& connection, Session& session) const {
   TRY(const Admitted admitted, admit(applicant_on(connection), session.is_trusted));
   session.proof = admitted.proof;
   session.has_grant = admitted.has_grant;
-  session.is_read_only = admitted.is_read_only;
+  session.link->is_read_only = admitted.is_read_only;
   return Void{};
 }
 

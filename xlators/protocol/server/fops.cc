@@ -237,7 +237,15 @@ void blame_added_replicas(Server& server, Session& session, const Call& call, co
 }
 
 template <class F>
-Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& op) {
+CallInProgress::Kind kind_of(const F& op) {
+  using enum CallInProgress::Kind;
+  if (may_wait_for_others(op)) return blocking_lock;
+  return AnyOf<F, Write, Put> ? with_data : other;
+}
+
+template <class F>
+Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& incoming, F& op) {
+  Call& call = incoming.caller();
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
   if constexpr (is_lock_fop<F>) {
     if (session.op_version >= op_version_with_owners && call.lk_owner.is_null())
@@ -275,7 +283,7 @@ Result<typename F::Reply> run(Server& server, Session& session, Call& call, F& o
   server.map_identity(session, call);
   call.client = session.client;
   call.id = trace::take_from(op.xdata, server.new_call_id());
-  const CallInProgress in_progress(session.calls, call, F::name);
+  const CallInProgress in_progress(session, incoming, F::name, kind_of(op));
   std::optional<NewFileLock> lock;
   if constexpr (std::same_as<F, Create>) lock = NewFileLock::take_from(op);
   bool asks_for_steps = false;
@@ -320,7 +328,7 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
   if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();
   const Result<Void> waited = is_delayed ? server.throttle().wait(request, *due) : Void{};
   Result<typename F::Reply> outcome =
-      waited ? run(server, session, call.caller(), op) : std::unexpected(waited.error());
+      waited ? run(server, session, call, op) : std::unexpected(waited.error());
   if (is_delayed) --session.throttled;
   if (due && outcome && !is_write) outcome->xdata.set_int(qos::limited, 1);
   return outcome;
@@ -334,7 +342,7 @@ Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& 
   if constexpr (AnyOf<F, Lease, Mkdir, Readdir, Readdirp>)
     if (op.xdata.contains(delegation::write_key))
       server.throttle().peer_of(*session.client).logs_changes = true;
-  return run(server, session, call.caller(), op);
+  return run(server, session, call, op);
 }
 
 /// As admit(), but the write first waits for the earlier writes of its stream, before any limit or
@@ -421,8 +429,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   Error refusal(Errno::ok);
   Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), refusal);
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
-  if (session.is_read_only && refusal == Errno::ok)
-    refusal = Error(confine_to_reading(call.caller(), *op), "server");
+  if (session.link->is_read_only && refusal == Errno::ok)
+    refusal = Error(confine_to_reading(*session.link, call.caller(), *op), "server");
   std::optional<StallWatch::Request> watched;
   if (may_wait_for_others(*op))
     call.do_not_count();

@@ -20,6 +20,7 @@
 #include "protocol/recovery/peer_counts.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
+#include "xlators/protocol/server/session_link.h"
 
 namespace ashlar::server {
 namespace {
@@ -164,6 +165,8 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   auto session = std::make_unique<Session>();
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
+  session->link = &session->client->slots().put(
+      ClientLink::slot, std::make_unique<SessionLink>(connection, *session));
   throttle_.peer_of(*session->client).host = connection.peer().host;
   read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;

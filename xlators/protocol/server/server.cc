@@ -9,6 +9,7 @@
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/thin_arbiter_report.h"
 #include "protocol/handshake_keys.h"
+#include "protocol/names/name_votes.h"
 
 namespace ashlar::server {
 namespace {
@@ -242,7 +243,9 @@ void Server::lost(Connection& connection) {
     at->call().deadline = lane().now();
   throttle_.wake();
   Nanos end = lane().now() + drain_timeout;
-  const auto unfinished = [&] { return connection.calls_in_progress() + session->throttled; };
+  const auto unfinished = [&] {
+    return connection.calls_in_progress() + session->throttled + session->exempted;
+  };
   for (Nanos pause = std::chrono::milliseconds(1);
        unfinished() > 0 && !is_stopping_ && lane().now() < end;
        pause = std::min(2 * pause, pause_max)) {
@@ -351,6 +354,8 @@ void Server::notify(Xlator&, const Event& event) {
             send_callback(nullptr, is_up ? msg::child_up : msg::child_down, msg::Empty{});
           notify_parents(event);
         } else if constexpr (std::same_as<E, CacheInvalidation>) {
+          if (one.xdata.contains(name_votes::decision_due_key))
+            return stall_watch_.request_decision();
           send_callback(one.client.get(), msg::cache_invalidation, body_of(one));
         } else if constexpr (std::same_as<E, RecallLease>) {
           send_callback(one.client.get(), msg::recall_lease, body_of(one));

@@ -47,15 +47,29 @@ std::vector<FdPtr> FdTable::take_all() {
   return open;
 }
 
-CallInProgress::CallInProgress(CallInProgress*& first, Call& call, std::string_view fop)
-    : first_(first), next_(first), call_(call), fop_(fop) {
+CallInProgress::CallInProgress(Session& session, IncomingCall& call, std::string_view fop,
+                               Kind kind)
+    : session_(session), next_(session.calls), call_(call), fop_(fop), kind_(kind) {
   if (next_) next_->before_ = this;
-  first_ = this;
+  session_.calls = this;
 }
 
 CallInProgress::~CallInProgress() {
+  if (is_exempt_) --session_.exempted;
   if (next_) next_->before_ = before_;
-  (before_ ? before_->next_ : first_) = next_;
+  (before_ ? before_->next_ : session_.calls) = next_;
+}
+
+bool CallInProgress::exempt() {
+  // These limits bound the memory that one client can occupy.
+  constexpr std::size_t with_data_max = 512, others_max = 4096;
+  // A blocking lock never counts. The end of the session must not wait for it either.
+  if (is_exempt_ || kind_ == Kind::blocking_lock) return true;
+  if (session_.exempted >= (kind_ == Kind::with_data ? with_data_max : others_max)) return false;
+  is_exempt_ = true;
+  ++session_.exempted;
+  call_.do_not_count();
+  return true;
 }
 
 InodePtr SessionResolver::inode(const Gfid& gfid) {

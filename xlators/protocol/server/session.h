@@ -8,7 +8,9 @@
 
 #include "core/inode.h"
 #include "core/slots.h"
+#include "protocol/brick/client_link.h"
 #include "rpc/codec/glfs4.h"
+#include "rpc/program.h"
 #include "xlators/protocol/server/write_order.h"
 
 namespace ashlar {
@@ -43,30 +45,49 @@ class FdTable {
   std::size_t count_ = 0;
 };
 
+struct Session;
+
 /// Keeps a fop in its session's list of calls for as long as this object lives.
 class CallInProgress {
  public:
-  CallInProgress(CallInProgress*& first, Call& call, std::string_view fop);
+  /// It determines how many such calls may wait for later messages at once.
+  enum class Kind : std::uint8_t { blocking_lock, with_data, other };
+
+  /// The call must be served on the current fiber.
+  CallInProgress(Session& session, IncomingCall& call, std::string_view fop, Kind kind);
   ~CallInProgress();
   CallInProgress(const CallInProgress&) = delete;
   CallInProgress& operator=(const CallInProgress&) = delete;
 
-  Call& call() const { return call_; }
+  Call& call() const { return call_.caller(); }
   std::string_view fop() const { return fop_; }
-  const CallInProgress* next() const { return next_; }
+  CallInProgress* next() const { return next_; }
+  bool runs_on(const Fiber& fiber) const { return &fiber_ == &fiber; }
+  /// Exempts the call from the connection's limit. Returns false if too many calls are exempt.
+  bool exempt();
+
+  Nanos waiting_since = never;  ///< The start of its current MessageWait.
 
  private:
-  CallInProgress*& first_;
+  Session& session_;
   CallInProgress* before_ = nullptr;
   CallInProgress* next_;
-  Call& call_;
+  IncomingCall& call_;
+  const Fiber& fiber_ = this_fiber::get();
   const std::string_view fop_;
+  const Kind kind_;
+  bool is_exempt_ = false;
 };
 
 /// What the brick keeps for a connection after SETVOLUME.
 struct Session final : Slot {
+  ~Session() override {
+    if (client) client->slots().drop(ClientLink::slot);  // translators may keep the client
+  }
+
   ClientPtr client;
-  Xlator* brick = nullptr;  ///< The child that the client asked for.
+  ClientLink* link = nullptr;  ///< It is in the slots of `client`.
+  Xlator* brick = nullptr;     ///< The child that the client asked for.
   FdTable fds;
   InodePtr subdir;  ///< What the client sees as the root; null: the root.
   std::string subdir_path = "/";
@@ -83,7 +104,6 @@ struct Session final : Slot {
   bool lacks_thin_arbiter = false;  ///< See thin_arbiter_report::is_reached.
   std::string_view proof;           ///< See admission::Enforcer::Visitor.
   bool has_grant = false;           ///< It has shown a client's credential.
-  bool is_read_only = false;
   bool is_trusted = false;
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
@@ -101,6 +121,7 @@ struct Session final : Slot {
   std::optional<std::size_t> log_row;  ///< In the RequestLog, if the client has asked for one.
   /// Calls that a limit or an earlier write has delayed, and the connection does not count.
   std::size_t throttled = 0;
+  std::size_t exempted = 0;  ///< The same for calls that have waited for a later message.
   WriteOrder writes;
   /// The value of sync_keys::write_count; empty unless the client has asked for it.
   std::optional<std::int64_t> write_count;

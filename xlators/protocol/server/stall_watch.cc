@@ -2,6 +2,7 @@
 #include "xlators/protocol/server/stall_watch.h"
 
 #include "protocol/cluster/lag.h"
+#include "protocol/names/name_votes.h"
 #include "rpc/client.h"
 #include "rpc/codec/messages.h"
 #include "xlators/protocol/server/session.h"
@@ -107,6 +108,15 @@ void StallWatch::wake_heal_daemons() {
     is_waking_ = false;
     if (wake == Wake::canceled || !rpc_) return;
     notify_all(with_flag(lag::heal_due));
+  });
+}
+
+void StallWatch::request_decision() {
+  if (server_.lane().now() < request_after_ || !rpc_) return;
+  request_after_ = server_.lane().now() + round_time;
+  rpc_->for_each([&](Connection& connection) {
+    if (const auto* session = connection.state<Session>(); session && session->repeats_its_work)
+      send_notice(connection, with_flag(name_votes::decision_due_key));
   });
 }
 

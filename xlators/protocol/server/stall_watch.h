@@ -46,6 +46,8 @@ class StallWatch {
   }
   /// Sends lag::heal_due a moment later, when the brick has flagged what a lost session has left.
   void wake_heal_daemons();
+  /// Sends name_votes::decision_due_key to the daemons, unless it has just done so.
+  void request_decision();
   /// Sends lag::left_brick and lag::session to all clients.
   void announce_departure(std::string_view brick, std::int64_t session) const;
   /// Serves lag::check_ipc. Suspends. errors  timedout: the disk has completed no write
@@ -70,7 +72,7 @@ class StallWatch {
   std::size_t recent_ = 0;   ///< The requests that began in this round.
   std::size_t overdue_ = 0;  ///< Those that began earlier.
   std::optional<Nanos> probe_began_;
-  Nanos probe_after_{0}, alert_after_{0};
+  Nanos probe_after_{0}, alert_after_{0}, request_after_{0};
   bool is_idle_ = false, is_stalled_ = false, has_alerted_ = false, is_waking_ = false;
   Condition wanted_, probe_ended_;
 };

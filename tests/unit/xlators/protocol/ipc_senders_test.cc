@@ -61,7 +61,7 @@ class IpcSendersTest : public PairTest {
                                "query lost writes",  "query peer counts", "update peer counts",
                                "make loss final",    "set stray aside",   "report thin arbiter",
                                "begin name session", "propose outcome",   "report outcomes",
-                               "list name records",  "complete gfid"};
+                               "list name records",  "complete gfid",     "list pending changes"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes"});
   std::set<std::uint32_t> arrived;

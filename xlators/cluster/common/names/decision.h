@@ -1,9 +1,11 @@
-// Derives the outcome of a change of names from the answers of the bricks. Sends no requests.
+// Derives from the answers of the bricks whether to decide a change of names, and its outcome.
+// Sends no requests.
 #pragma once
 
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "protocol/names/name_votes.h"
@@ -53,6 +55,36 @@ struct NameTally {
   name_votes::Vote latest;
   std::uint64_t highest_promise = 0;
   bool is_sent_to_all = false;
+};
+
+/// What the bricks of a set report about their pending changes.
+struct NameProgress {
+  using ChangeId = name_votes::ChangeId;
+
+  /// Whether all `bricks` have carried out the change, so that any client commits it.
+  bool is_complete(ChangeId change, std::size_t bricks) const {
+    const auto is_done = [&](const auto& one) { return one.id == change && one.is_done; };
+    return static_cast<std::size_t>(std::ranges::count_if(pending, is_done)) == bricks;
+  }
+  bool is_blocked(ChangeId change) const {
+    return std::ranges::any_of(pending,
+                               [&](const auto& one) { return one.id == change && one.is_blocked; });
+  }
+  /// Whether `change` cannot end before `other`, directly or because of further changes.
+  bool waits_for(ChangeId change, ChangeId other) const {
+    std::set<ChangeId> found;
+    for (std::vector<ChangeId> next = {other}; !next.empty();) {
+      const ChangeId awaited = next.back();
+      next.pop_back();
+      for (const name_votes::Progress& one : pending)
+        if (one.id == awaited)
+          for (const ChangeId waiter : one.waiters)
+            if (found.insert(waiter).second) next.push_back(waiter);
+    }
+    return found.contains(change);
+  }
+
+  std::vector<name_votes::Progress> pending;  ///< A change has one entry for each of its bricks.
 };
 
 }  // namespace ashlar::cluster

@@ -12,6 +12,7 @@ namespace ashlar::cluster {
 namespace {
 
 constexpr Nanos collection_interval = std::chrono::minutes(1);
+constexpr Nanos crowded_pause = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -26,8 +27,19 @@ void NameAgreement::set_recording(bool is_on) {
 void NameAgreement::start_collecting() {
   group_.undecided_names = this;
   nursery_.spawn([this] {
-    while (this_fiber::sleep_for(collection_interval) != Wake::canceled) collect();
+    while (collection_due_.wait_until([this] { return is_collection_due_; },
+                                      group_.lane().now() + collection_interval) !=
+               Wake::canceled &&
+           !this_fiber::stopping()) {
+      is_collection_due_ = false;
+      collect();
+    }
   });
+}
+
+void NameAgreement::collect_soon() {
+  is_collection_due_ = true;
+  collection_due_.notify_all();
 }
 
 // --- Requests -----------------------------------------------------------------------------------
@@ -47,9 +59,11 @@ Result<name_votes::Session> NameAgreement::session_with(std::size_t child) {
   return link.session;
 }
 
-void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names,
-                            bool reaches_brick) {
+void NameAgreement::prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick,
+                            const Rejection& previous) {
   Link& link = links_.at(child);
+  if (previous.while_in_progress > 0)
+    xdata.set_int(name_votes::rejections_key, previous.while_in_progress);
   // Without a session, any request would find a file gone whose removal is still undecided.
   if (!group_[child].is_up || !session_with(child)) return;
   if (!concerns_names && link.unsent.empty()) return;
@@ -147,10 +161,56 @@ Result<Void> NameAgreement::await_other_client(Nanos since) const {
                       "self-heal daemon, or look the name up on a client that may write");
 }
 
+/// A brick that does not answer is left out. cost  1 round trip. Suspends.
+NameProgress NameAgreement::ask_progress() {
+  NameProgress progress;
+  parallel(group_.up(), [&](std::size_t child) {
+    if (const auto pending = name_votes::find<std::vector<name_votes::Progress>>(
+            xdata_of(send(child, name_votes::progress_ipc, 0))))
+      progress.pending.insert(progress.pending.end(), pending->begin(), pending->end());
+    return Void{};
+  });
+  return progress;
+}
+
+/// A request has waited for changes whose owners are at work. It decides one only if that owner may
+/// be waiting for this client, or if the outcome is a commit anyway. `waiter` is the request's own
+/// change, or 0. cost  1 round trip, and those of settle(). Suspends.
+void NameAgreement::break_deadlocks(const std::vector<name_votes::Change>& awaited,
+                                    name_votes::ChangeId waiter) {
+  const NameProgress progress = ask_progress();
+  // If the bricks disagree about an own change, its evaluation may have sent this very request.
+  const bool may_block_own_change = !evaluating_.empty();
+  parallel(awaited, [&](const name_votes::Change& change) {
+    const bool gives_way = change.id < waiter && progress.waits_for(change.id, waiter);
+    if (gives_way) reached("names: one of the changes that wait for each other gives way");
+    if (!gives_way && !may_block_own_change && !progress.is_blocked(change.id) &&
+        !progress.is_complete(change.id, group_.size())) {
+      reached("names: a request keeps waiting for a slow change");
+    } else if (const Result<Outcome> outcome = settle(change); !outcome) {
+      group_.log().debug("a change of names is left to its owner: {}", describe(outcome.error()));
+    }
+    return Void{};
+  });
+}
+
 Result<bool> NameAgreement::resolve(const Error& refusal, Rejection& previous) {
   const auto changes =
       name_votes::find<std::vector<name_votes::Change>>(refusal.xdata, name_votes::undecided_key);
   if (!changes) return false;
+  if (const auto waiter =
+          name_votes::find<name_votes::ChangeId>(refusal.xdata, name_votes::in_progress_key)) {
+    previous.changes.clear();
+    // Without a list, the brick has no room for another waiting request.
+    if (changes->empty()) {
+      if (this_fiber::sleep_for(crowded_pause) == Wake::canceled)
+        return group_.raise(Errno::canceled);
+      return true;
+    }
+    ++previous.while_in_progress;
+    break_deadlocks(*changes, *waiter);
+    return true;
+  }
   if (changes->empty()) return true;
   const auto is_read_only = [this] { return std::ranges::any_of(links_, &Link::is_read_only); };
   std::string listed = name_votes::encode(*changes);
@@ -161,7 +221,8 @@ Result<bool> NameAgreement::resolve(const Error& refusal, Rejection& previous) {
     TRY_VOID(await_other_client(previous.first_at));
     return true;
   }
-  previous = {.changes = std::move(listed), .first_at = group_.lane().now()};
+  previous.changes = std::move(listed);
+  previous.first_at = group_.lane().now();
   reached("names: a request decides an interrupted change");
   const auto settle_one = [this](const name_votes::Change& change) { return settle(change); };
   for (const Result<Outcome>& outcome : parallel(*changes, settle_one))

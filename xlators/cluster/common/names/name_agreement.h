@@ -34,8 +34,10 @@ class NameAgreement final : public UndecidedNames {
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
   void catch_up();
 
-  void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick) override;
+  void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick,
+               const Rejection& previous) override;
   Result<bool> resolve(const Error& refusal, Rejection& previous) override;
+  void collect_soon() override;
 
  private:
   friend class NameAttempt;
@@ -69,6 +71,8 @@ class NameAgreement final : public UndecidedNames {
   Result<Outcome> run_ballot(const name_votes::Change& change, std::uint64_t& highest);
   Result<Outcome> settle(const name_votes::Change& change);
   Result<Void> await_other_client(Nanos since) const;
+  NameProgress ask_progress();
+  void break_deadlocks(const std::vector<name_votes::Change>& awaited, name_votes::ChangeId waiter);
 
   // record_removal.cc
   void end(const name_votes::Change& change, ChildSet targets, Outcome outcome);
@@ -83,9 +87,13 @@ class NameAgreement final : public UndecidedNames {
   std::set<name_votes::ChangeId> settling_;
   Condition changed_;
   bool is_recording_ = false;
+  Condition collection_due_;
+  bool is_collection_due_ = false;
 
   std::uint64_t next_sequence_ = 0;
   std::set<std::uint64_t> running_;  ///< The sequences of the own changes that have not ended.
+  /// The own changes whose answers have arrived, and for which no outcome is proposed yet.
+  std::set<std::uint64_t> evaluating_;
   std::vector<Ended> ended_;
   std::vector<name_votes::ChangeId> obsolete_;
   Mutex reporting_;

@@ -22,7 +22,7 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
     if (session && group_[child].session == connections_.at(child)) sessions[child] = *session;
   }
   // The higher ID prevails in a conflict, so the upper five bits favor a change that has given way.
-  change_ = {.id = (repeats << 59) | (group_.lane().random() >> 5),
+  change_ = {.id = (repeats << name_votes::repeats_shift) | (group_.lane().random() >> 5),
              .sequence = agreement.next_sequence_++,
              .sessions = std::move(sessions)};
   agreement.running_.insert(change_.sequence);
@@ -36,6 +36,7 @@ void NameAttempt::end() {
 void NameAttempt::decide(name_votes::Outcome wanted) {
   using enum name_votes::Outcome;
   constexpr std::uint64_t ballot = name_votes::owner_ballot;
+  agreement_.evaluating_.erase(change_.sequence);
   const NameTally votes(change_, ballot, agreement_.propose({change_, {ballot, wanted}}));
   if (votes.known == undecided && agreement_.rules_.is_quorum(votes.granted)) {
     outcome_ = wanted;
@@ -76,6 +77,9 @@ Error NameAttempt::abort(Error cause) {
 Error NameAttempt::failure(Error cause) const {
   if (outcome_ != name_votes::Outcome::aborted)
     return group_.raise(Errno::notconn, "the change may have taken effect").error();
+  // The bricks become read-only one after another, and those that are refuse the blame too.
+  if (is_read_only_ && cause == Errno::notconn && group_.up().contains(targets_))
+    return group_.raise(Errno::rofs).error();
   if (!is_overruled_) return cause;
   reached("names: a change is repeated because another client has aborted it");
   Error again = group_.raise(Errno::notconn, "other clients have aborted the change").error();

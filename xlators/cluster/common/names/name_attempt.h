@@ -28,7 +28,9 @@ class NameAttempt {
       if (mark == 1) recorded_.add(child);
       is_overruled_ |= mark == 0;
       needs_decision_ |= mark || (!answer && is_unanswered(answer.error().code));
+      is_read_only_ |= !answer && answer.error() == Errno::rofs;
     }
+    if (needs_decision_) agreement_.evaluating_.insert(change_.sequence);
     return needs_decision_;
   }
   /// `done` is a quorum that has carried out the change, and has blamed the other children.
@@ -37,7 +39,8 @@ class NameAttempt {
   /// Returns `cause` if no name has changed, and otherwise ENOTCONN. cost  2 round trips. Suspends.
   Error abort(Error cause);
 
-  /// Calls `change` again while other clients abort it, which they do if it is slow or blocks them.
+  /// Calls `change` again while other clients abort it, which they do if this client is silent
+  /// or the change is in a deadlock.
   /// `xdata` is that of its request, and tells the constructor how often this has happened.
   template <class Work>
   static auto repeat_if_overruled(Dict& xdata, Work change) {
@@ -67,6 +70,7 @@ class NameAttempt {
   name_votes::Outcome outcome_ = name_votes::Outcome::undecided;
   ChildSet recorded_;
   bool needs_decision_ = false, is_overruled_ = false;
+  bool is_read_only_ = false;  ///< A brick has refused the change with EROFS.
 };
 
 }  // namespace ashlar::cluster

@@ -14,6 +14,7 @@ namespace ashlar::cluster {
 
 void NameAgreement::end(const name_votes::Change& change, ChildSet targets, Outcome outcome) {
   running_.erase(change.sequence);
+  evaluating_.erase(change.sequence);
   ended_.push_back({{change.id, outcome}, targets});
   if (outcome == Outcome::committed)
     for (const std::size_t child : targets) links_.at(child).unsent.push_back({change.id, outcome});
@@ -73,19 +74,22 @@ void NameAgreement::catch_up() {
 /// Decides the changes that their owners have left, and removes their records if all bricks are up.
 /// cost  1 round trip for each brick, and 3 or 4 for each change. Suspends.
 void NameAgreement::collect() {
-  std::map<name_votes::ChangeId, name_votes::Change> left;
+  // Each brick lists its pending changes first, for which requests may be waiting.
+  std::multimap<std::size_t, name_votes::Change> left;  // by the position in a list
   for (const std::size_t child : group_.up())
     if (const auto listed = name_votes::find<std::vector<name_votes::Change>>(
             xdata_of(send(child, name_votes::list_ipc, 0))))
-      for (const name_votes::Change& change : *listed) left.emplace(change.id, change);
+      for (std::size_t i = 0; i < listed->size(); ++i) left.emplace(i, (*listed)[i]);
+  std::set<name_votes::ChangeId> visited;
   name_votes::Notice notice;
   const auto is_finished = [](const auto& answer) { return answer && !answer->is_needed; };
-  for (const auto& [id, change] : left) {
+  for (const auto& [position, change] : left) {
     if (this_fiber::stopping()) return;
+    if (!visited.insert(change.id).second) continue;
     if (const Result<Outcome> outcome = settle(change); !outcome)
       group_.log().info("a change of names stays undecided: {}", describe(outcome.error()));
     else if (std::ranges::all_of(propose({.change = change}), is_finished))
-      notice.obsolete.push_back(id);
+      notice.obsolete.push_back(change.id);
   }
   if (notice.obsolete.empty()) return;
   reached("names: the daemon removes the records that a client has left");

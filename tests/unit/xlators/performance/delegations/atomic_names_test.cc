@@ -3,9 +3,12 @@
 
 #include <filesystem>
 
+#include "protocol/brick/client_link.h"
 #include "protocol/brick/salvage.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/names/name_hold.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/snapshot.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -54,6 +57,45 @@ class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterf
     EXPECT_FALSE(a.attempt(op));
     this_fiber::sleep_for(2s);
     EXPECT_EQ(total("pending"), last());
+  }
+  /// Client "a" answers no ping while `work` runs.
+  void with_silent_owner(const std::function<void()>& work) {
+    for (const Brick& brick : volume.bricks) network.limit_rate(brick.host + "@a", 0);
+    work();
+    for (const Brick& brick : volume.bricks) network.limit_rate(brick.host + "@a", std::nullopt);
+  }
+  /// Each request of this kind reaches the last brick late.
+  void delay_on_last(App& app, std::string_view delayed, Nanos delay) {
+    tap(app, last()).on_request = [delayed, delay](std::string_view fop, Dict&) {
+      if (fop == delayed) this_fiber::sleep_for(delay);
+    };
+  }
+  /// Puts a tap named "tap" below features/name-records. Call it before run_with_files().
+  void tap_bricks() {
+    adapt_brick = [](GraphSpec& spec) {
+      const auto records = std::ranges::find(spec, "features/name-records", &XlatorSpec::type);
+      const auto below = std::exchange(records->children, {"tap"});
+      spec.insert(records, {.name = "tap", .type = "test/tap", .children = below});
+    };
+  }
+  Tap& brick_tap(std::size_t brick) { return *static_cast<Tap*>(brick_graph(brick)->find("tap")); }
+  /// Makes the client read-only whose request the brick has served last.
+  void make_read_only(std::size_t brick) {
+    ClientLink::of(brick_tap(brick).last_client)->is_read_only = true;
+  }
+  /// Sends `count` copies of the request to the first brick, and repeats the rejected ones.
+  template <class F>
+  static void send_crowd(Nursery& crowd, App& app, int count, const F& op) {
+    for (int i = 0; i < count; ++i)
+      crowd.spawn([&app, op] {
+        for (Call call{.pid = 1};; this_fiber::sleep_for(200ms)) {
+          F copy = op;
+          const auto reply = static_cast<Xlator&>(tap(app, 0)).fop(call, copy);
+          if (!reply && reply.error().xdata.contains(name_votes::undecided_key)) continue;
+          EXPECT_TRUE(reply);
+          return;
+        }
+      });
   }
   void restart_bricks() {
     for (std::size_t brick = 0; brick <= last(); ++brick) {
@@ -243,17 +285,13 @@ TEST_P(AtomicNamesTest, ARolledBackDirectoryHasItsOwnerModeAndXattrs) {
 }
 
 TEST_P(AtomicNamesTest, ARolledBackDirectoryKeepsAChangeThatRacedWithItsRemoval) {
-  adapt_brick = [](GraphSpec& spec) {
-    const auto records = std::ranges::find(spec, "features/name-records", &XlatorSpec::type);
-    const auto below = std::exchange(records->children, {"tap"});
-    spec.insert(records, {.name = "tap", .type = "test/tap", .children = below});
-  };
+  tap_bricks();
   run_with_files([&](App& a, App& b) {
     a.mkdir(a.name("d/empty"));
     Setxattr note{.loc = Loc::of(b.at("d/empty").inode)};
     note.dict.set_bytes(DictKey("user.note"), "kept");
     this_fiber::sleep_for(5s);
-    static_cast<Tap*>(brick_graph(0)->find("tap"))->on_request = [&](std::string_view fop, Dict&) {
+    brick_tap(0).on_request = [&](std::string_view fop, Dict&) {
       if (fop != Rmdir::name) return;
       Call call;
       EXPECT_TRUE(static_cast<Xlator&>(tap(b, 0)).fop(call, note));
@@ -324,7 +362,191 @@ TEST_P(AtomicNamesTest, OneOfTwoChangesThatWaitForEachOtherGivesWay) {
   });
 }
 
-TEST_P(AtomicNamesTest, ASlowClientRepeatsAChangeThatAnotherHasAborted) {
+TEST_P(AtomicNamesTest, NeitherAReaderNorAnotherChangeAbortsASlowChange) {
+  run_with_files([&](App& a, App& b) {
+    b.mkdir(b.name("e"));
+    const Loc name = b.name("d/old");
+    const Gfid moved = b.stat("d/new").gfid;
+    std::vector<Link> links;  // some of them get a higher ID than the rename
+    for (int i = 0; i < 4; ++i)
+      links.push_back(
+          {.from = b.at("d/new"), .to = Loc::of(b.mkdir(b.name(fmt::format("e/{}", i))), "link")});
+    this_fiber::sleep_for(5s);
+    delay_on_last(a, Rename::name, 40s);
+    Nursery others;
+    others.spawn([&] { a.send(replacement(a)); });
+    this_fiber::sleep_for(3s);
+    // The links wait on all bricks, so none of them is in a cycle with the rename.
+    delay_on_last(b, Link::name, 40s);
+    others.spawn([&] { EXPECT_EQ(b.send(Lookup{.loc = name}).stat.gfid, moved); });
+    for (const Link& link : links) others.spawn([&] { b.send(link); });
+    this_fiber::sleep_for(35s);
+    EXPECT_EQ(total("rollbacks"), 0U);
+    tap(b, last()).on_request = [](std::string_view, Dict&) {};
+    others.join();
+    EXPECT_EQ(mount("c", "off").stat("d/old").nlink, 5U);
+  });
+}
+
+TEST_P(AtomicNamesTest, AListingEndsWhileSlowChangesFollowEachOther) {
+  run_with_files([&](App& a, App& b) {
+    use_fast_network();
+    const InodePtr directory = a.at("d").inode;
+    const FdPtr listed = b.send(Opendir{.loc = b.at("d")}).fd;
+    delay_on_last(a, Mknod::name, 12s);
+    Nursery writers;
+    for (int i = 0; i < 30; ++i)
+      writers.spawn([&, i] {
+        this_fiber::sleep_for(i * 3s);
+        a.send(Mknod{.loc = Loc::of(directory, std::to_string(i)), .mode = S_IFREG | 0644});
+      });
+    this_fiber::sleep_for(10s);
+    EXPECT_LT(time_of([&] { b.send(Readdir{.fd = listed, .size = 4096}); }), 45s);
+    writers.join();
+    EXPECT_EQ(total("rollbacks"), 0U);
+  });
+}
+
+TEST_P(AtomicNamesTest, AChangeThatWaitsForAnotherClientDoesNotHoldThatClientUp) {
+  tap_bricks();
+  run_with_files([&](App& a, App& b) {
+    const Loc name = b.name("d/old");
+    bool is_blocked = false;
+    brick_tap(last()).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rename::name || std::exchange(is_blocked, true)) return;
+      MessageWait waiting(brick_tap(last()).last_client);  // as for a recall
+      waiting.begin();
+      this_fiber::sleep_for(1s);
+      EXPECT_LT(time_of([&] { b.send(Lookup{.loc = name}); }), 20s);
+    };
+    a.send(replacement(a));
+    brick_tap(last()).on_request = {};
+    EXPECT_EQ(b.read("d/old"), "new");
+  });
+}
+
+TEST_P(AtomicNamesTest, WaitingRequestsDoNotShutOutTheOutcome) {
+  run_with_files([&](App& a, App&) {
+    const Rename rename = replacement(a);
+    delay_on_last(a, Rename::name, 1s);
+    // The second crowd is larger than the number of requests that may wait.
+    for (const int count : {200, last() == 2 ? 4300 : 0}) {
+      Nursery crowd;
+      const Lookup look{.loc = Loc::of(rename.to.parent, count == 200 ? "old" : "new")};
+      tap(a, 0).on_reply = [&, has_come = false](std::string_view fop, Dict&) mutable {
+        if (fop == Rename::name && !std::exchange(has_come, true))
+          send_crowd(crowd, a, count, look);
+      };
+      const Nanos began = lane.now();
+      a.send(count == 200 ? rename : Rename{.from = entry(a, "d/old"), .to = look.loc});
+      crowd.join();
+      EXPECT_LT(lane.now() - began, 4s) << count;
+      tap(a, 0).on_reply = {};
+    }
+  });
+}
+
+TEST_P(AtomicNamesTest, ChangesThatASnapshotHoldsDoNotShutOutAnOutcome) {
+  volume.options["server.outstanding-rpc-limit"] = "4";
+  run_with_files([&](App& a, App&) {
+    use_fast_network();
+    const InodePtr directory = a.mkdir(a.name("e"));
+    const auto ask = [&](const char* request) {
+      Call call;
+      Ipc op{.op = capture::control_ipc};
+      op.xdata.set_text(capture::fields::request, request);
+      EXPECT_TRUE(brick_graph(0)->find("v-name-records")->fop(call, op));
+    };
+    delay_on_last(a, Rename::name, 1s);
+    Nursery changes;
+    changes.spawn([&] { a.send(replacement(a)); });
+    this_fiber::sleep_for(500ms);
+    ask(capture::requests::hold_names);
+    for (int i = 0; i < 20; ++i)
+      changes.spawn([&, i] {
+        a.send(Mknod{.loc = Loc::of(directory, std::to_string(i)), .mode = S_IFREG | 0644});
+      });
+    ask(capture::requests::finish_names);
+    StateDump dump;
+    brick_graph(0)->find("v-name-records")->dump(dump);
+    EXPECT_TRUE(dump.text().contains("\npending=0")) << dump.text();
+    ask(capture::requests::release_names);
+    changes.join();
+  });
+}
+
+TEST_P(AtomicNamesTest, RequestsThatWaitForARecallDoNotShutOutOthers) {
+  volume.options["server.outstanding-rpc-limit"] = "4";
+  run_with_files([&](App& a, App&) {
+    const Setattr change{
+        .loc = a.at("d/old"), .stbuf = {.mode = 0600}, .valid = setattr_valid::mode};
+    App holder = mount("holder", "read");
+    for (int i = 0; i < 3; ++i) holder.names("d");
+    cut_off("holder");
+    Nursery crowd;
+    const Nanos began = lane.now();
+    send_crowd(crowd, a, 20, change);
+    this_fiber::sleep_for(round_trip);
+    EXPECT_LT(time_of([&] { a.send(Statfs{.loc = Loc::of(a.root())}); }), 500ms);
+    crowd.join();
+    EXPECT_GT(lane.now() - began, 1s) << "the changes have not waited for the holder";
+  });
+}
+
+TEST_P(AtomicNamesTest, AnOwnerThatBecomesReadOnlyFinishesItsChange) {
+  tap_bricks();
+  run_with_files([&](App& a, App& b) {
+    for (std::size_t brick = 0; brick <= last(); ++brick)
+      brick_tap(brick).on_request = [this, brick](std::string_view fop, Dict&) {
+        if (fop == Rename::name) make_read_only(brick);
+      };
+    a.send(replacement(a));
+    this_fiber::sleep_for(5s);
+    EXPECT_EQ(total("records"), 0U);
+    EXPECT_EQ(b.names("d"), Names{"old"});
+  });
+}
+
+TEST_P(AtomicNamesTest, AClientThatBecomesReadOnlyCannotDecideTheChangeOfAnother) {
+  tap_bricks();
+  run_with_files([&](App& a, App& b) {
+    b.send(Statfs{.loc = Loc::of(b.root())});
+    make_read_only(0);
+    name_votes::Change change;
+    tap(a, 0).on_request = [&](std::string_view, Dict& xdata) {
+      change = name_votes::find<name_votes::Change>(xdata, name_votes::change_key).value_or(change);
+    };
+    interrupt(a, replacement(a));
+    tap(a, 0).on_request = {};
+    const auto send = [&](std::uint32_t request, const auto& message) {
+      Call call;
+      Ipc op{.op = request};
+      op.xdata.set_bytes(name_votes::message_key, name_votes::encode(message));
+      return static_cast<Xlator&>(tap(b, 0)).fop(call, op);
+    };
+    const auto promised =
+        send(name_votes::propose_ipc, name_votes::Proposal{change, {.ballot = 9}});
+    EXPECT_TRUE(!promised && promised.error() == Errno::perm);
+    EXPECT_TRUE(send(name_votes::notify_ipc,
+                     name_votes::Notice{.decided = {{change.id, name_votes::Outcome::aborted}}}));
+    EXPECT_EQ(total("pending"), last());
+  });
+}
+
+TEST_P(AtomicNamesTest, ABrickReplacesALogWithADamagedSize) {
+  run_with_files([&](App& a, App& b) {
+    const std::string log = volume.bricks[0].path + "/.glusterfs/unlink/name-records.1";
+    stop_brick(0);
+    std::filesystem::resize_file(log, std::uintmax_t{1} << 40);
+    start_brick(0);
+    this_fiber::sleep_for(40s);
+    a.send(replacement(a));
+    EXPECT_EQ(b.read("d/old"), "new");
+    EXPECT_LT(std::filesystem::file_size(log), 1U << 20);
+  });
+}
+
+TEST_P(AtomicNamesTest, APausedClientRepeatsAChangeThatAnotherHasAborted) {
   run_with_files([&](App& a, App& b) {
     bool is_delayed = false;
     const Loc name = b.name("d/old");
@@ -333,7 +555,7 @@ TEST_P(AtomicNamesTest, ASlowClientRepeatsAChangeThatAnotherHasAborted) {
     tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
       if (fop != Rename::name || std::exchange(is_delayed, true)) return;
       this_fiber::sleep_for(1s);
-      EXPECT_EQ(b.send(Lookup{.loc = name}).stat.gfid, old);
+      with_silent_owner([&] { EXPECT_EQ(b.send(Lookup{.loc = name}).stat.gfid, old); });
     };
     a.send(replacement(a));
     tap(a, last()).on_request = {};
@@ -351,7 +573,7 @@ TEST_P(AtomicNamesTest, AnAbortedCreationIsRepeatedAfterItsSlowBrickHasFailed) {
     tap(a, last()).on_request = [&](std::string_view fop, Dict&) {
       if (fop != Mknod::name || std::exchange(is_delayed, true)) return;
       this_fiber::sleep_for(1s);
-      EXPECT_FALSE(b.attempt(Lookup{.loc = name}));
+      with_silent_owner([&] { EXPECT_FALSE(b.attempt(Lookup{.loc = name})); });
       stop_brick(last());
     };
     a.send(Mknod{.loc = a.name("d/third"), .mode = S_IFREG | 0644});
@@ -377,7 +599,7 @@ TEST_P(AtomicNamesTest, AnAbortedCreationDoesNotFailAnotherUnderTheSameLock) {
       if (number == 2) this_fiber::sleep_for(8s);
       if (number != 1) return;
       this_fiber::sleep_for(1s);
-      EXPECT_FALSE(b.attempt(Lookup{.loc = aborted}));
+      with_silent_owner([&] { EXPECT_FALSE(b.attempt(Lookup{.loc = aborted})); });
       stop_brick(last());
     };
     Nursery calls;

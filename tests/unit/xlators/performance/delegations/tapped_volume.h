@@ -39,6 +39,7 @@ class Tap final : public EveryFopXlator<Tap> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if (!AnyOf<F, Ipc, Flush>) ++requests.by_fop[F::name];
     if (AnyOf<F, Open, Opendir, Create>) ++requests.by_fop["release"];
+    if (call.client) last_client = call.client;
     if (F::name == failing_fop) return raise(failure);
     if (on_request) on_request(F::name, op.xdata);
     Result<typename F::Reply> reply = next(call, op);
@@ -50,6 +51,7 @@ class Tap final : public EveryFopXlator<Tap> {
   }
 
   Requests requests;
+  ClientPtr last_client;         ///< Only in a brick.
   std::string_view failing_fop;  ///< Fails with `failure`, and does not reach the brick.
   Errno failure = Errno::io;
   std::function<void(std::string_view fop, Dict& xdata)> on_request, on_reply;
