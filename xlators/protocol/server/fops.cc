@@ -130,6 +130,9 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
       return lookup_shard_directory(session, server.inodes().root(), call, op);
   }
   if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
+  if constexpr (AnyOf<F, Entrylk, Fentrylk>)
+    if (session.was_read_only && op.cmd == EntrylkCmd::unlock)
+      return unlock_either_type(*session.brick, call, op);
   if constexpr (std::same_as<F, Open>) return open_file_or_directory(session, call, op);
   if constexpr (AnyOf<F, Lookup, Rmdir>) return run_with_rmdir_step(*session.brick, call, op);
   return run_with_steps(*session.brick, call, op);
@@ -429,8 +432,12 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   Error refusal(Errno::ok);
   Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), refusal);
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  session.was_read_only |= session.link->is_read_only;
   if (session.link->is_read_only && refusal == Errno::ok)
     refusal = Error(confine_to_reading(*session.link, call.caller(), *op), "server");
+  // The other bricks may not be read-only yet, and the client cannot repair the difference.
+  if (AnyOf<F, Xattrop, Fxattrop> && refusal == Errno::rofs && session.link->may_own_changes)
+    server.stall_watch().wake_heal_daemons();
   std::optional<StallWatch::Request> watched;
   if (may_wait_for_others(*op))
     call.do_not_count();

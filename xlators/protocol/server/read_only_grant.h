@@ -7,6 +7,7 @@
 
 #include "core/call.h"
 #include "core/lease.h"
+#include "core/xlator.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/caller_flags.h"
@@ -105,6 +106,17 @@ Errno confine_to_reading(const ClientLink& link, Call& call, F& op) {
       return Errno::ok;
   // Disperse would take EROFS from a sync for a failed disk, and stop reading from the brick.
   return AnyOf<F, Fsync, Ipc> ? Errno::perm : Errno::rofs;
+}
+
+/// Releases an entry lock of a session that is or has been read-only. The type of the lock depends
+/// on the rights that the session had when it was granted, and those may have changed since.
+template <AnyOf<Entrylk, Fentrylk> F>
+Result<typename F::Reply> unlock_either_type(Xlator& brick, Call& call, F& op) {
+  F first = op;  // the brick may take parts of a request
+  Result<typename F::Reply> reply = brick.fop(call, first);
+  if (reply || reply.error() != Errno::inval) return reply;
+  op.type = op.type == EntrylkType::read ? EntrylkType::write : EntrylkType::read;
+  return brick.fop(call, op);
 }
 
 }  // namespace ashlar::server

@@ -104,6 +104,7 @@ struct Session final : Slot {
   bool lacks_thin_arbiter = false;  ///< See thin_arbiter_report::is_reached.
   std::string_view proof;           ///< See admission::Enforcer::Visitor.
   bool has_grant = false;           ///< It has shown a client's credential.
+  bool was_read_only = false;       ///< For at least one of its requests.
   bool is_trusted = false;
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.

@@ -247,6 +247,26 @@ TEST_P(GrantsTest, TheSameRequestsChangeTheBrickUnderAGrantThatMayWrite) {
   });
 }
 
+TEST_P(GrantsTest, AnEntryLockIsReleasedAlthoughTheGrantHasChanged) {
+  with_real_brick([&] {
+    fill();
+    const Entrylk lock{.loc = Loc::of(client->inodes().root()),
+                       .volume = "vol-replicate-0",
+                       .basename = "name",
+                       .cmd = EntrylkCmd::lock_nb,
+                       .type = EntrylkType::write};
+    Entrylk unlock = lock;
+    unlock.cmd = EntrylkCmd::unlock;
+    std::uint64_t owner = 0;
+    for (const admission::Right right : {admission::Right::read, admission::Right::write}) {
+      const Call call{.pid = 100, .lk_owner = LkOwner::from_number(++owner)};
+      EXPECT_TRUE(send(lock, call));
+      ASSERT_TRUE(brick->reconfigure(brick_spec(right)));
+      EXPECT_TRUE(send(unlock, call));
+    }
+  });
+}
+
 TEST_P(GrantsTest, TheCredentialOfAClientCannotServe) {
   server_credential = "/web.pem";
   with_real_brick([&] {
