@@ -1,5 +1,8 @@
 #pragma once
 
+#include <functional>
+#include <string_view>
+
 #include "core/xlator.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
@@ -12,9 +15,11 @@ namespace ashlar::sim {
 struct DiskFaults {
   bool is_full = false;
   Nanos delay{0};
+  Nanos name_delay{0};  ///< For changes of names only, so that the disk does not count as stalled.
   bool is_frozen = false;           ///< Changes and syncs wait.
   bool is_hung = false;             ///< Every request waits.
   mutable std::size_t waiting = 0;  ///< The requests that wait, and will go on in any order.
+  std::function<void(const Call&, std::string_view fop)> on_request;  ///< Must not suspend.
 };
 
 /// What a brick's disk does. A killed brick's last change is whatever passed here before. Its size
@@ -30,6 +35,9 @@ class Disk final : public EveryFopXlator<Disk> {
     if constexpr (std::same_as<F, Ipc>)
       if (op.op == recovery_keys::set_epochs_ipc) return next(call, op);
     if (is_killed) return raise(Errno::notconn, "the process was killed");
+    if (faults && faults->on_request) faults->on_request(call, F::name);
+    if (EntryWriteOrPut<F> && faults && faults->name_delay > Nanos(0))
+      this_fiber::sleep_for(faults->name_delay);
     if (faults && faults->delay > Nanos(0)) this_fiber::sleep_for(faults->delay);
     if constexpr (AnyOf<F, Write, Create, Mknod, Mkdir, Symlink, Fallocate, CopyFileRange>)
       if (faults && faults->is_full) return raise(Errno::nospc);

@@ -20,7 +20,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   'outages/inspection.cc', 'outages/outage_history.cc', 'outages/promised_tree.cc', 'outages/rack.cc',
   'outages/tree_user.cc',
-  'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
+  'busy_names.cc', 'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
@@ -35,6 +35,10 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
     '--expect', 'a disk returns to the state of a stopped brick', '--expect', 'a checkpoint falls between two small appends',
     '--expect', 'servers reboot cleanly after their bricks were killed'])
+test('cluster-sim-busy-names', cluster_sim, timeout: 300,
+  args: ['--volume', 'replica3,slow,crowd,read-only', '--seeds', '1-2', '--skip', 'worker1,worker2,worker3,worker4,lock-users',
+    '--expect', 'names: a request keeps waiting for a slow change', '--expect', 'hundreds of requests wait for one name',
+    '--expect', 'name records: a brick asks the daemon to decide a change'])
 if is_sanitized
   test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '23-120'], suite: 'long', timeout: 3600)
 endif

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/reached.h"
+#include "tests/sim/busy_names.h"
 #include "tests/sim/check.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/delays.h"
@@ -46,6 +47,8 @@ class ModelHistory {
   void run() {
     if (shape_.has_races) racers_.prepare();
     if (shape_.grows) lister_.prepare();
+    if (shape_.has_slow_member || shape_.has_crowds || shape_.has_read_only_sessions)
+      use_busy_names(cluster_);
     if (shape_.has_delays) work_with_delays();
     if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
       old_files_ = lose_changes_of_old_files(cluster_);

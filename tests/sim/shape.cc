@@ -104,6 +104,13 @@ constexpr std::array features = {
     Feature{"kills", &Shape::has_killed_bricks, 40, has_outages},
     Feature{"no-mount-id", &Shape::lacks_mount_identity, 20, has_outages},
     Feature{"appends", &Shape::has_small_appends, 30, has_outages},
+    Feature{"slow", &Shape::has_slow_member, 10,
+            [](const Shape& shape) { return uses_model(shape) && !shape.has_write_delegations; }},
+    Feature{"crowd", &Shape::has_crowds, 10, uses_model},
+    Feature{"read-only", &Shape::has_read_only_sessions, 15,
+            [](const Shape& shape) {
+              return uses_model(shape) && shape.has_final_names() && shape.replica > 2;
+            }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -66,7 +66,10 @@ struct Shape {
   bool is_unprivileged = false;  ///< Applications do not run as root. The root is as /tmp.
 
   // Further faults.
-  bool has_delays = false;     ///< Processes pause, and links and disks are slow. No call may fail.
+  bool has_delays = false;  ///< Processes pause, and links and disks are slow. No call may fail.
+  bool has_slow_member = false;  ///< One disk or client stays slow, and shares names with others.
+  bool has_crowds = false;       ///< Hundreds of requests are in flight, beyond the bricks' limit.
+  bool has_read_only_sessions = false;  ///< A client becomes read-only while it changes names.
   bool has_bad_disks = false;  ///< Disks become full or slow or are replaced, and clocks jump.
   /// Connections break and processes are killed although the guarantee is about disks.
   bool has_network_faults = false;
