@@ -208,6 +208,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool attempt_failed(const Error& error);
   void set_child_up(bool is_up);
   Nanos reconnect_wait() const;
+  Nanos wait_after(Nanos silence) const;
 
   Options options_;
   OptionMap raw_options_;
@@ -249,6 +250,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "no answer yet";
   std::string dialed_;  ///< HOST:PORT of the brick or of its glusterd, in the latest attempt.
+  Nanos silence_at_loss_{0};  ///< How long the brick had been silent at `lost_at_`.
   /// The latest ones that any brick has reported.
   generation::Generation newest_generation_, overdue_generation_;
   /// The latest one that a handshake has reported. Other clients have not waited for this one.

@@ -212,10 +212,10 @@ TEST_P(GrantsTest, AReadOnlyGrantChangesNothingOnTheBrick) {
                          "statfs",   "access",   "getxattr",  "fgetxattr", "inodelk",  "entrylk",
                          "fentrylk", "finodelk", "read",      "flush",     "fsync",    "fsyncdir",
                          "readdir",  "readdirp", "rchecksum", "seek"};
-  const Names asking = {"begin name session", "list name records", "complete gfid",
-                        "check brick",        "clone support",     "renew lease",
-                        "probe receiver",     "query lost writes", "query peer counts",
-                        "report thin arbiter"};
+  const Names asking = {"begin name session",  "list name records",   "complete gfid",
+                        "check brick",         "clone support",       "renew lease",
+                        "probe receiver",      "query lost writes",   "query peer counts",
+                        "report thin arbiter", "list pending changes"};
   with_real_brick([&] {
     fill();
     ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::read)));
@@ -244,6 +244,26 @@ TEST_P(GrantsTest, TheSameRequestsChangeTheBrickUnderAGrantThatMayWrite) {
       EXPECT_TRUE(admitted.contains(name)) << name;
     EXPECT_NE(contents(), before);
     EXPECT_FALSE(admitted_ipc(pids::self_heal).contains("read journal")) << "the password counts";
+  });
+}
+
+TEST_P(GrantsTest, AnEntryLockIsReleasedAlthoughTheGrantHasChanged) {
+  with_real_brick([&] {
+    fill();
+    const Entrylk lock{.loc = Loc::of(client->inodes().root()),
+                       .volume = "vol-replicate-0",
+                       .basename = "name",
+                       .cmd = EntrylkCmd::lock_nb,
+                       .type = EntrylkType::write};
+    Entrylk unlock = lock;
+    unlock.cmd = EntrylkCmd::unlock;
+    std::uint64_t owner = 0;
+    for (const admission::Right right : {admission::Right::read, admission::Right::write}) {
+      const Call call{.pid = 100, .lk_owner = LkOwner::from_number(++owner)};
+      EXPECT_TRUE(send(lock, call));
+      ASSERT_TRUE(brick->reconfigure(brick_spec(right)));
+      EXPECT_TRUE(send(unlock, call));
+    }
   });
 }
 
