@@ -4,7 +4,7 @@ distribute_sources = files(
   'layout/hash.cc', 'layout/layout.cc', 'layout/name_rules.cc', 'layout/placement.cc', 'layout/space.cc',
   'layout/load.cc', 'layout/planner.cc',
   'directory/directories.cc', 'directory/directory_fops.cc', 'directory/heal.cc', 'directory/orphaned_copies.cc',
-  'directory/readdir.cc', 'directory/subdirectories.cc', 'directory/trash_directories.cc', 'directory/trash_merge.cc',
+  'directory/readdir.cc', 'directory/subdirectories.cc', 'directory/trash_directories.cc', 'directory/rival_copies.cc',
   'namespace/create.cc', 'namespace/last_copy.cc', 'namespace/link.cc', 'namespace/linkto_repair.cc',
   'namespace/lock_set.cc', 'namespace/lookup.cc', 'namespace/name_locks.cc', 'namespace/remove.cc',
   'namespace/recycle.cc', 'namespace/rename.cc', 'namespace/rename_directory.cc', 'namespace/reply_evaluator.cc',

@@ -149,33 +149,22 @@ void Directories::cache_view(const DirectoryView& view) {
 Result<Place> Directories::directory(Call& call, const Loc& loc, Child hashed,
                                      const Answers<Lookup>& answers) {
   auto is_copy = [&](Child child) { return answers[child] && answers[child]->stat.is_dir(); };
-  const auto first = std::ranges::find_if(all_, is_copy);
-  if (first == all_.end()) return raise(Errno::noent);
-  const Child source = is_copy(hashed) ? hashed : *first;
+  const std::optional<Child> holder = heal_.choose_holder(hashed, answers);
+  if (!holder || !is_copy(*holder)) return raise(Errno::noent);
+  const Child source = *holder;
   const Gfid gfid = answers[source]->stat.gfid;
   const std::vector<Child> orphans = heal_.suspected_orphans(hashed, answers);
-  bool has_merged = false;
-  for (const Child child : all_) {
-    if (!is_copy(child) || answers[child]->stat.gfid == gfid ||
-        std::ranges::count(orphans, child) > 0)
-      continue;
-    if (state_of(*loc.parent).is_in_trash) {
-      const Result<Void> merged = heal_.merge_in_trash(call, loc, gfid, child);
-      has_merged |= merged.has_value();
-      if (merged) continue;
-      log_.warning("cannot merge the copies of {}: {}", describe(loc), describe(merged.error()));
-    }
-    log_.error("{} is directory {} on {} and {} on {}; rename one of them on its brick",
-               describe(loc), gfid.text(), child_name(source), answers[child]->stat.gfid.text(),
-               child_name(child));
-  }
+  const bool has_rivals = std::ranges::any_of(all_, [&](Child child) {
+    return is_copy(child) && answers[child]->stat.gfid != gfid &&
+           std::ranges::count(orphans, child) == 0;
+  });
   DirectoryView view = merge(gfid, answers);
   Dict reply_xdata = view.xdata;
-  if (heal_.needs_heal(view) || !orphans.empty() || has_merged) {
+  if (heal_.needs_heal(view) || !orphans.empty() || has_rivals) {
     Result<DirectoryView> healed = heal_.heal(call, loc, gfid);
     if (healed)
       view = *std::move(healed);
-    else if (is_absent(healed.error().code))
+    else if (is_absent(healed.error().code) && !has_rivals)  // else a rename may have replaced it
       return Place{.hashed = hashed, .is_consistent = true};
     else if (healed.error() == Errno::notconn && may_be_renamed(view, hashed))
       return std::unexpected(std::move(healed).error());

@@ -72,17 +72,16 @@ class DirectoryHeal : Component {
   /// The subvolumes that have a directory under the name which `hashed` does not have, and of which
   /// all copies are spare.
   std::vector<Child> suspected_orphans(Child hashed, const Answers<Lookup>& answers) const;
-  /// Looks up a locked name on all subvolumes, after removing orphaned directory copies.
+  /// Looks up a locked name on all subvolumes, after removing orphaned directory copies and
+  /// the directories that are not the name's holder.
   /// errors  notconn: a copy may be an orphan, and a subvolume that could decide it is down · as
   ///         check_no_rename · those of subvolumes
   /// Suspends; cost 1 round trip; with such a copy 2 more, and 4 for each directory in it
   Result<Answers<Lookup>> ask_all_locked(Call& call, const Loc& loc, Child hashed,
                                          const Dict& xdata);
-  /// Replaces the subvolume's directory under this name in the trash by a copy of the directory
-  /// `gfid`, which gets its entries. The caller must hold no namespace lock.
-  /// errors  exist: the subvolume has `gfid` under another name · those of subvolumes
-  /// Suspends; cost about 8 round trips, and 3 for each entry
-  Result<Void> merge_in_trash(const Call& caller, const Loc& loc, const Gfid& gfid, Child child);
+  /// The subvolume whose object keeps a name under which the subvolumes have different objects.
+  /// That is normally the one which the hashed subvolume has or points to.
+  std::optional<Child> choose_holder(Child hashed, const Answers<Lookup>& answers) const;
   /// Gives all subvolumes the subdirectories that any of them has in `parent`. The caller must hold
   /// no namespace lock.
   /// errors  as complete_directories. Suspends; cost a listing of names, and that of
@@ -93,8 +92,8 @@ class DirectoryHeal : Component {
   /// Suspends; cost 2 round trips each, and their heal, 16 at a time
   Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
                                     const std::set<std::string>& wanted);
-  /// The attributes of the directory under this name, even if its hashed subvolume lacks it. Copies
-  /// that an rmdir or a rename has left behind do not count. Unlike a lookup, this changes no copy.
+  /// The attributes of the directory under this name, even if its hashed subvolume lacks it. Orphaned
+  /// copies and those that a rename has left do not count. Unlike a lookup, this changes no copy.
   /// errors  those of subvolumes. Suspends; cost 1 round trip, 4 or more without the hashed copy
   Result<std::optional<Iatt>> find_without_heal(Call& call, const Loc& loc);
   /// A subdirectory that is on its hashed subvolume under the ranges `old`, but not under `fresh`.
@@ -130,6 +129,16 @@ class DirectoryHeal : Component {
                                                                      const InodePtr& parent);
   Result<bool> exists_elsewhere(Call& call, const InodePtr& directory);
   Result<Void> remove_spare_tree(Call& call, const Loc& top, Child child);
+  Result<bool> remove_orphans(const Call& caller, const Loc& loc, Child hashed,
+                              const Answers<Lookup>& answers);
+  /// Takes a locked name from the directories other than its holder, and keeps their entries.
+  /// Returns true if there were any. Suspends; cost 0, or about 4 round trips for each copy
+  Result<bool> remove_rivals(const Call& caller, const Loc& loc, Child hashed,
+                             const Answers<Lookup>& answers);
+  Result<bool> has_other_name(Call& call, const Iatt& directory, const Answers<Lookup>& answers);
+  Result<bool> set_rival_aside(Call& call, const Loc& loc, Child child, const Iatt& rival);
+  Result<Void> merge_rival(Call& call, const Loc& loc, Child child, const Iatt& rival,
+                           const DirectoryView& holder);
 
   Placement& placement_;
   Directories& directories_;

@@ -109,6 +109,8 @@ Result<std::optional<Iatt>> ReaddirFops::find_suspect(const Call& call, const Lo
   const std::string entry(loc.name);
   if (shown.may_be_directory(entry)) {
     TRY(const std::optional<Iatt> directory, heal_.find_without_heal(own, loc));
+    // The next lookup then asks all subvolumes, even if a miss on the hashed one would be final.
+    if (directory) hints_.record(loc, NameHints::Kind::directory);
     if (directory || !shown.may_be_file(entry)) return directory;
   }
   TRY(const Place place, lookup_.find(own, loc, {}));

@@ -37,9 +37,18 @@ Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc
                                                       const Dict& xdata) {
   Answers<Lookup> answers = ask_all(call, loc, with_own_keys(xdata));
   TRY_VOID(check_no_rename(call, loc, answers));
+  for (const auto remove : {&DirectoryHeal::remove_orphans, &DirectoryHeal::remove_rivals}) {
+    TRY(const bool has_changed, (this->*remove)(call, loc, hashed, answers));
+    if (has_changed) answers = ask_all(call, loc, with_own_keys(xdata));
+  }
+  return answers;
+}
+
+/// Returns true if it may have removed a copy.
+Result<bool> DirectoryHeal::remove_orphans(const Call& caller, const Loc& loc, Child hashed,
+                                           const Answers<Lookup>& answers) {
   const std::vector<Child> suspects = suspected_orphans(hashed, answers);
-  if (suspects.empty()) return answers;
-  Call root = as_root(call);
+  Call root = as_root(caller);
   for (const Child child : suspects) {
     // Copies of a renamed directory are left to heal, unless they block another holder of the name.
     if (!answers[hashed]) {
@@ -48,7 +57,7 @@ Result<Answers<Lookup>> DirectoryHeal::ask_all_locked(Call& call, const Loc& loc
     }
     TRY_VOID(remove_spare_tree(root, Loc::of(loc.parent, loc.name), child));
   }
-  return ask_all(call, loc, with_own_keys(xdata));
+  return !suspects.empty();
 }
 
 /// Whether the directory has a copy that is not spare, under any name. Suspends; cost 1 round trip

@@ -55,16 +55,16 @@ Result<std::optional<std::string>> DirectoryHeal::subdirectory_hidden_by(const C
   return std::nullopt;
 }
 
-/// Whether this copy shows that the directory was not removed: it is the MDS, or it has entries.
+/// Whether a lookup would restore the directory from this copy: it is not spare, or it has files.
 /// The subdirectories of a spare copy do not count, because they can be orphans too. Suspends
 Result<bool> DirectoryHeal::is_in_use(Call& call, Child child, const Result<Lookup::Reply>& copy) {
-  if (copy->xdata.contains(xattrs_.mds)) return true;
+  if (!is_spare(copy)) return true;
   bool has_entries = false;
-  const Result<Void> listed = directories_.for_each_entry(
-      call, child, inodes().intern(copy->stat), {}, [&](const DirEntry& entry) {
-        has_entries = entry.d_type != DT_DIR || !is_spare(copy);
-        return !has_entries;
-      });
+  const Result<Void> listed = directories_.for_each_entry(call, child, inodes().intern(copy->stat),
+                                                          {}, [&](const DirEntry& entry) {
+                                                            has_entries = entry.d_type != DT_DIR;
+                                                            return !has_entries;
+                                                          });
   if (!listed && !is_absent(listed.error().code)) return std::unexpected(listed.error());
   return has_entries;
 }

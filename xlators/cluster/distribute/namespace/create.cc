@@ -401,8 +401,10 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Namespace
       layout[copies[i]].presence = written[i] ? Presence::present : Presence::down;
   }
   cache_new_directory(op.loc, *inode, layout, hashed);
+  // An earlier directory of this name may be in the way, with entries that heal must keep.
   const auto is_refused = [](const auto& answer) {
-    return !answer && answer.error().xdata.contains(lost_locks_key);
+    return !answer &&
+           (answer.error() == Errno::exist || answer.error().xdata.contains(lost_locks_key));
   };
   if (std::ranges::any_of(answers, is_refused)) {
     lock.locks.release();

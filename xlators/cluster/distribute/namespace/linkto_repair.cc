@@ -197,9 +197,9 @@ Result<Void> LinktoRepair::point_to_data(Call& caller, const Place& place) {
 }
 
 /// If the name is a directory, a file under that name on another subvolume is the leftover of an
-/// interrupted rename; the subvolume was down during the mkdir. Removes such links, but never the
-/// last link of a file. Returns true if there was one.
-/// Suspends; cost 1 round trip for each
+/// interrupted rename, or its subvolume has lost other changes in a power loss. Removes such links,
+/// and moves the last link of a file to /lost+found. Returns true if there was one.
+/// Suspends; cost 1 round trip for each, or that of move_to_lost_found
 Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc& loc, Child hashed,
                                                         const Answers<Lookup>& answers) {
   if (!answers[hashed] || !answers[hashed]->stat.is_dir()) return false;
@@ -207,13 +207,20 @@ Result<bool> LinktoRepair::remove_links_under_directory(Call& caller, const Loc&
   bool has_changed = false;
   for (const Child child : all_) {
     const auto& answer = answers[child];
-    if (!answer || answer->stat.is_dir() || is_linkto(answer) || answer->stat.nlink < 2) continue;
+    if (!answer || answer->stat.is_dir() || is_linkto(answer)) continue;
+    has_changed = true;
+    if (answer->stat.nlink < 2) {
+      const fsck::Finding finding{.kind = fsck::Kind::duplicate_name,
+                                  .path = describe(Loc::of(loc.parent, loc.name)),
+                                  .condition = "the name is a directory on " + child_name(hashed)};
+      TRY_VOID(move_to_lost_found(call, loc, child, migration_state(*answer), finding));
+      continue;
+    }
     Unlink op{.loc = Loc::of(loc.parent, loc.name)};
     op.xdata.set_text(keys::internal_fop, "yes");
     TRY_VOID(at(child, call, op));
     log_.info("{}: removed a leftover link to {} on {}; the name is a directory", describe(loc),
               answer->stat.gfid.text(), child_name(child));
-    has_changed = true;
   }
   return has_changed;
 }
