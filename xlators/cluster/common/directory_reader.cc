@@ -116,9 +116,9 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   TRY(ChildSet good, good_listings(call, directory));
   std::optional<listing_keys::Digest> digest = digest_for(must_agree);
   // Otherwise two directories, listed from different bricks, could both show a moved file.
-  if (!must_agree && has_names_in_doubt(*directory, good)) {
+  if (const ChildSet rivals = rival_listings(*directory, good); !must_agree && !rivals.empty()) {
     digest = listing_keys::Digest::names;
-    good |= never_listed() & group_.up();
+    good |= rivals & group_.up();
   }
   if (!digest) return restart_listing(call, op, {});
   // Comparing the whole directory for each window would cost more than one listing of it.

@@ -53,9 +53,9 @@ class DirectoryReader {
   virtual std::size_t choose_listing(ChildSet good, const Inode& directory) const = 0;
   /// What a listing compares when it begins, if anything. See listing_keys::must_agree.
   virtual std::optional<listing_keys::Digest> digest_for(bool must_agree) const = 0;
-  /// Whether the `good` children may have lost different changes of the directory with their power.
-  /// The caller has just assessed it with good_listings().
-  virtual bool has_names_in_doubt(Inode& directory, ChildSet good) = 0;
+  /// The children that may have lost different changes of the directory with their power, and whose
+  /// names may prevail. The caller has just assessed it with good_listings().
+  virtual ChildSet rival_listings(Inode& directory, ChildSet good) = 0;
   /// Precedes the lookup of a name that some children lack, if a lookup does not heal it at once.
   /// May suspend.
   virtual void heal_listed_name(const Call&, const Loc&) {}

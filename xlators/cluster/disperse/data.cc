@@ -71,11 +71,25 @@ bool lacks_spare(const Group& group, const HeldLock& held) {
 
 }  // namespace
 
+/// Only the file's lock may tell this client of a power loss, so the names are settled afterwards.
+/// cost  as lock_and_write(); once for each file, also as settle_names_of(). Suspends.
+Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
+  if (!op.fd) return raise(Errno::badf);
+  const InodePtr inode = op.fd->inode();
+  Result<Write::Reply> reply = lock_and_write(call, op);
+  const std::uint32_t generation = group_.generation();
+  if (!reply || group_.up() == group_.all() ||
+      good_bricks_.state(*inode).names_tried_in == generation)
+    return reply;
+  settle_names_of(call, inode);
+  good_bricks_.state(*inode).names_tried_in = generation;
+  return reply;
+}
+
 /// Writes that share a stripe run one after another. Others are encoded in parallel, and may be
 /// sent together.
 /// cost  see StripeIo::encode and GroupCommit::write. Suspends.
-Result<Write::Reply> Disperse::fop(Call& call, Write& op) {
-  if (!op.fd) return raise(Errno::badf);
+Result<Write::Reply> Disperse::lock_and_write(Call& call, Write& op) {
   if (op.data.empty()) return raise(Errno::inval, "a write of zero bytes");
   const FdPtr fd = op.fd;
   const InodePtr inode = fd->inode();

@@ -153,6 +153,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<Lookup::Reply> ask_all(Call& call, const Lookup& op);
   Result<Void> settle_name(Call& call, const Loc& name, const Gfid& gfid);
   void settle_names_of(const Call& caller, const InodePtr& file);
+  Result<Write::Reply> lock_and_write(Call& call, Write& op);
   Result<ChildSet> heal_and_look_up(Call& call, const Lookup& op, Answers<Lookup>& answers);
   Result<ChildSet> choose_trusted(Call& call, const Lookup& op, Answers<Lookup>& answers);
   Result<Lookup::Reply> merge_replies(Call& call, const Lookup& op, Answers<Lookup>& answers,
@@ -184,7 +185,7 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   Result<ChildSet> good_listings(const Call& call, const InodePtr& directory) override;
   std::size_t choose_listing(ChildSet up_to_date, const Inode& directory) const override;
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
-  bool has_names_in_doubt(Inode& directory, ChildSet good) override;
+  ChildSet rival_listings(Inode& directory, ChildSet good) override;
   void heal_listed_name(const Call& call, const Loc& place) override;
   void invalidate_listings(Inode& directory) override { good_bricks_.forget(directory); }
   void check_listing(const Inode& directory, const Call& call, std::size_t child,

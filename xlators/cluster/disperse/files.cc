@@ -266,8 +266,9 @@ Result<ChildSet> Disperse::good_listings(const Call& call, const InodePtr& direc
   return current.empty() ? members : current;
 }
 
-bool Disperse::has_names_in_doubt(Inode& directory, ChildSet good) {
-  return are_names_in_doubt(group_, good) || !good_bricks_.state(directory).outdated.empty();
+ChildSet Disperse::rival_listings(Inode& directory, ChildSet good) {
+  const bool is_outdated = !good_bricks_.state(directory).outdated.empty();
+  return is_outdated || are_names_in_doubt(group_, good) ? good : ChildSet();
 }
 
 std::size_t Disperse::choose_listing(ChildSet up_to_date, const Inode& directory) const {

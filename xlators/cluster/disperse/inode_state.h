@@ -31,6 +31,8 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   ChildSet outdated;  ///< Those of `up_to_date` whose names do not count; see outdated_in().
   /// The group's generation in which Disperse::settle_names_of() has dealt with this object.
   std::optional<std::uint32_t> names_settled_in;
+  /// The last generation in which a write has called that function, even if it failed.
+  std::optional<std::uint32_t> names_tried_in;
 
   bool is_contended = false;  ///< Another client has held or requested the lock.
   Nanos shares_after{0};      ///< Until then, this client is likely to change the file again.

@@ -185,7 +185,7 @@ void Replicate::check_listing(const Inode& directory, const Call& call, std::siz
   const InodeState* parent = replicas_.find_state(*inodes().intern(directory.gfid()));
   const auto is_good_here = [&](const InodeState* state) {
     // The name may lead to another file on the other children.
-    if (parent && parent->readable.has_names_in_doubt) return false;
+    if (parent && !parent->readable.with_names_in_doubt.empty()) return false;
     if (!state || !replicas_.is_known(*state))
       return none_blamed && !group_.options().consistent_metadata;
     // Another client may have blamed the replica since it was assessed.

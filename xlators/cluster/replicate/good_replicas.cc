@@ -73,7 +73,7 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
       readable.has_dirty_attributes |= seen[child]->witness.dirty[ChangeType::metadata] != 0;
   if (has_unverified(seen)) {
     readable.has_unverified = true;
-    readable.has_names_in_doubt = is_dir && are_names_in_doubt(seen, arbiters);
+    if (is_dir) readable.with_names_in_doubt = with_names_in_doubt(seen, arbiters);
     readable.data -= judge_unverified(seen, readable.data, arbiters, data).distrusted;
     readable.metadata -=
         judge_unverified(seen, readable.metadata, arbiters, ChangeType::metadata).distrusted;

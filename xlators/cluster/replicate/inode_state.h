@@ -27,7 +27,7 @@ struct Readable {
   ChildSet data, metadata;
   /// An unverified brick answered, and may have to be blamed before the next change.
   bool has_unverified = false;
-  bool has_names_in_doubt = false;  ///< See are_names_in_doubt().
+  ChildSet with_names_in_doubt = {};  ///< See with_names_in_doubt().
   /// A replica without blame is dirty for metadata, see Replicate::settle_attributes().
   bool has_dirty_attributes = false;
   ChildSet stale_arbiters = {};  ///< An arbiter that has not shown the object, or is blamed.

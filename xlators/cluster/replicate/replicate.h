@@ -219,8 +219,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   }
   std::size_t choose_listing(ChildSet good, const Inode& directory) const override;
   std::optional<listing_keys::Digest> digest_for(bool must_agree) const override;
-  bool has_names_in_doubt(Inode& directory, ChildSet) override {
-    return replicas_.state(directory).readable.has_names_in_doubt;
+  ChildSet rival_listings(Inode& directory, ChildSet) override {
+    return replicas_.state(directory).readable.with_names_in_doubt;
   }
   void invalidate_listings(Inode& directory) override;
   void check_listing(const Inode& directory, const Call& call, std::size_t child,

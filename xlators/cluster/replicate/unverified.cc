@@ -150,6 +150,28 @@ bool are_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {
   return !deciding.empty() && unverified_among(seen).contains(deciding);
 }
 
+bool needs_name_recovery(const ReplicaStates& seen, ChildSet arbiters) {
+  const ChildSet verified = answered(seen) - unverified_among(seen) - arbiters;
+  return are_names_in_doubt(seen, arbiters) ||
+         (seen.size() > 2 && verified.size() == 1 && !(with_power_loss(seen) - arbiters).empty());
+}
+
+ChildSet with_power_loss(const ReplicaStates& seen) {
+  ChildSet children;
+  for (const std::size_t child : unverified_among(seen))
+    if (seen[child]->unverified_since != peer_counts::reverted_checkpoint_s) children.add(child);
+  return children;
+}
+
+ChildSet with_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {
+  const ChildSet good = answered(seen) - accused(witnesses_of(seen), ChangeType::entry);
+  if (are_names_in_doubt(seen, arbiters)) return good | (answered(seen) & arbiters);
+  const ChildSet lost_power = with_power_loss(seen);
+  const bool may_overrule =
+      needs_name_recovery(seen, arbiters) && lost_power.size() * 2 > seen.size();
+  return may_overrule ? lost_power : ChildSet();
+}
+
 bool is_blame_missing(const Group& group, const ReplicaStates& seen) {
   const MissingBlame missing = find_missing_blame(group, seen);
   return missing.must_wait || !missing.blamed.empty() || !missing.merged.empty();

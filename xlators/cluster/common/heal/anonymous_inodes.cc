@@ -140,15 +140,21 @@ bool AnonymousInodes::must_keep(Call& call, std::size_t child, const Iatt& file)
   return without_object(group_.wind_all(others, call, look)) != others;
 }
 
+Result<Loc> AnonymousInodes::prepare_place(Call& call, std::size_t child, const Gfid& gfid) {
+  TRY(const InodePtr home, find_or_make(call, child));
+  Loc place = Loc::of(home, gfid.text());
+  // An earlier attempt may have been interrupted before the brick set the gfid.
+  if (const auto left = group_.wind(child, call, Lookup{.loc = place});
+      !left && left.error() == Errno::nodata)
+    TRY_VOID(group_.wind(child, call, Unlink{.loc = place}));
+  return place;
+}
+
 Result<Void> AnonymousInodes::replace(Call& call, std::size_t child, const Loc& place,
                                       const Iatt& old, const Gfid& gfid,
                                       const std::function<Result<Void>(const Loc&)>& make) {
-  TRY(const InodePtr home, find_or_make(call, child));
-  const Loc temporary = Loc::of(home, gfid.text());
-  // An earlier attempt may have been interrupted before the brick set the gfid.
-  if (const auto left = group_.wind(child, call, Lookup{.loc = temporary});
-      !left && left.error() == Errno::nodata)
-    TRY_VOID(group_.wind(child, call, Unlink{.loc = temporary}));
+  TRY(const Loc temporary, prepare_place(call, child, gfid));
+  const InodePtr& home = temporary.parent;
   TRY_VOID(make(temporary));
   const InodePtr file = group_.inodes().intern(old);
   return with_names_lock(call, ChildSet::of(child), file, [&]() -> Result<Void> {

@@ -52,6 +52,10 @@ class AnonymousInodes {
   /// errors  the children's · those of `make`
   Result<Void> replace(Call& call, std::size_t child, const Loc& place, const Iatt& old,
                        const Gfid& gfid, const std::function<Result<Void>(const Loc&)>& make);
+  /// Returns the name under which the caller can create the file `gfid` as an anonymous inode.
+  /// Requires can_replace(). cost  2 to 5 round trips. Suspends.
+  /// errors  the child's
+  Result<Loc> prepare_place(Call& call, std::size_t child, const Gfid& gfid);
   /// Moves the name into the hidden directory, even if its object has others. Requires
   /// can_replace(). cost  2 to 4 round trips. Suspends.
   /// errors  the child's

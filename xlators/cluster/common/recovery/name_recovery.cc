@@ -20,7 +20,7 @@ Result<Void> NameRecovery::recover_name(const Loc& place) {
   const Shield shield;
   const EntryName name{place.pargfid(), place.name};
   for (int round = 0; round < rounds_max; ++round) {
-    NameSurvey survey(group_, call_, bricks_, {});
+    NameSurvey survey(group_, call_, bricks_, {}, changed_names_);
     TRY_VOID(survey.run(name));
     // With all bricks, the ordinary heal can decide whether a file exists.
     if (survey.names.empty() || (survey.is_single_file() && bricks_ == group_.all())) return Void{};
@@ -45,15 +45,9 @@ Result<Void> NameRecovery::recover_directory(const InodePtr& directory) {
     if (place && place->pargfid() != anonymous_directory_gfid(group_))
       TRY_VOID(recover_name(*place));
   }
-  std::map<std::pair<std::string, Gfid>, ChildSet> listed;
-  for (const std::size_t brick : bricks_)
-    TRY_VOID(unless_gone(visit_entries_on(group_, call_, directory, brick, [&](DirEntry& entry) {
-      if (!is_private(*directory, entry.name)) listed[{entry.name, entry.stat.gfid}].add(brick);
-    })));
+  TRY(const auto differing, compare_directory(group_, call_, directory, bricks_));
   std::vector<std::string> names;
-  for (const auto& [entry, bricks] : listed)
-    if (bricks != bricks_ && (names.empty() || names.back() != entry.first))
-      names.push_back(entry.first);
+  for (const auto& [name, objects] : differing) names.push_back(name);
   const auto recover = [&](const std::string& name) {
     return recover_name(Loc::of(directory, name));
   };
@@ -79,7 +73,7 @@ Result<Void> NameRecovery::lock_directories(const NameSurvey& survey, Locks& loc
 }
 
 Result<NameRecovery::Next> NameRecovery::recover_locked(const EntryName& name, const Locks& locks) {
-  NameSurvey survey(group_, call_, bricks_, request());
+  NameSurvey survey(group_, call_, bricks_, request(), changed_names_);
   TRY_VOID(survey.run(name));
   // Only distribute replaces an object by one of another type, and not by a rename.
   if (survey.names.empty() || survey.has_mixed_types) return Next::finish;
@@ -88,12 +82,16 @@ Result<NameRecovery::Next> NameRecovery::recover_locked(const EntryName& name, c
     if (held == locks.end() ? is_quorum(holders) : held->second->locked != holders)
       return Next::repeat;
   }
+  const auto is_decided = [](const auto& held) { return !held.second->is_in_doubt; };
+  if (!locks.empty() && std::ranges::all_of(locks, is_decided)) return Next::finish;
   TRY(const Assessment assessment, assess_objects(survey));
-  const std::optional<std::size_t> reference = choose_reference(survey, locks, assessment);
-  if (!reference) return Next::finish;
+  const std::optional<Choice> choice = choose_reference(survey, locks, assessment);
+  if (!choice) return Next::finish;
+  const auto& [reference, unsynced_files] = *choice;
   // The name stays, and its file waits for the absent bricks.
-  if (const Gfid file = survey.names.at(name)[*reference];
-      survey.is_single_file() && !file.is_null() && assessment.at(file) == Remains::lost)
+  if (const Gfid file = survey.names.at(name)[reference];
+      survey.is_single_file() && unsynced_files.empty() && !file.is_null() &&
+      is_unreadable(assessment.at(file)))
     return Next::finish;
   if (bricks_ != group_.all()) {
     // Otherwise a brick that returns could overturn what clients have seen meanwhile.
@@ -101,7 +99,12 @@ Result<NameRecovery::Next> NameRecovery::recover_locked(const EntryName& name, c
     for (const auto& [directory, lock] : locks) TRY_VOID(lock->exclude_absent());
     TRY_VOID(sync(locks, bricks_));
   }
-  TRY(const Next next, follow(survey, locks, assessment, *reference));
+  for (const Gfid& file : unsynced_files) {
+    reached("heal: a new file that too few bricks have is restored as an empty one");
+    TRY_VOID(restore_as_empty(survey.objects.at(file), reference));
+  }
+  TRY(const Next next,
+      unsynced_files.empty() ? follow(survey, locks, assessment, reference) : Next::repeat);
   TRY_VOID(sync(locks, bricks_));
   return next;
 }
@@ -111,7 +114,7 @@ Result<NameRecovery::Assessment> NameRecovery::assess_objects(const NameSurvey& 
   for (const auto& [gfid, object] : survey.objects) {
     Remains& remains = assessment[gfid];
     remains = is_quorum(object.holders) ? Remains::whole : Remains::partial;
-    if (object.stat.is_regular() && object.holders != bricks_) {
+    if (object.stat.is_regular() && object.holders - object.hiding != bricks_) {
       TRY(remains, assess(object));
     }
   }
@@ -134,6 +137,20 @@ Result<NameRecovery::Next> NameRecovery::follow(NameSurvey& survey, const Locks&
       TRY_VOID(copy(name));
       return Next::repeat;
     }
+  // Where a quorum overrules the up-to-date brick, the ordinary heal would remove these names after
+  // an interruption.
+  for (auto& [name, targets] : survey.names) {
+    const Gfid file = targets[reference];
+    if (file.is_null() || survey.objects.at(file).stat.is_dir() ||
+        is_unreadable(assessment.at(file)))
+      continue;
+    const auto lock = locks.find(name.directory);
+    const ChildSet current = lock == locks.end() ? ChildSet() : lock->second->current;
+    if (current.empty() || current.contains(reference) || targets[current.front()] == file)
+      continue;
+    TRY_VOID(copy(name));
+    for (const std::size_t brick : bricks_) targets[brick] = file;
+  }
   for (const auto& [name, targets] : survey.names) {
     TRY(const bool is_taken, keep_displaced(survey, assessment, targets, reference));
     if (!is_taken) continue;
@@ -147,7 +164,7 @@ Result<NameRecovery::Next> NameRecovery::follow(NameSurvey& survey, const Locks&
   }
   for (const auto& [name, targets] : survey.names) {
     const Gfid object = targets[reference];
-    if (object.is_null() || assessment.at(object) == Remains::lost) continue;
+    if (object.is_null() || is_unreadable(assessment.at(object))) continue;
     invariant(locks.contains(name.directory), "the reference's names are in locked directories");
     if (std::cmp_less(std::ranges::count(targets, object), bricks_.size())) TRY_VOID(copy(name));
   }
@@ -163,7 +180,7 @@ Result<bool> NameRecovery::keep_displaced(const NameSurvey& survey, const Assess
                                           std::size_t reference) {
   const auto is_kept_file = [&](const Gfid& gfid) {
     return !gfid.is_null() && !survey.objects.at(gfid).stat.is_dir() &&
-           assessment.at(gfid) != Remains::lost && survey.count_names(reference, gfid) > 0;
+           !is_unreadable(assessment.at(gfid)) && survey.count_names(reference, gfid) > 0;
   };
   AnonymousInodes anonymous(group_);
   const Gfid wanted = targets[reference];

@@ -20,7 +20,7 @@ class NameRecovery {
  public:
   /// bricks  those that take part; they must include one with every acknowledged change
   NameRecovery(ChildGroup& group, Call& call, ChildSet bricks)
-      : call_(call), bricks_(bricks), group_(group) {}
+      : call_(call), bricks_(bricks), group_(group), changed_names_(group, call, bricks) {}
 
   /// Recovers the name, and the names that depend on it. The caller holds no lock on a directory.
   /// cost  1 round trip if the bricks agree; about 20 for a rename. Suspends.
@@ -37,8 +37,16 @@ class NameRecovery {
   enum class Remains : std::uint8_t {
     whole,    ///< Enough bricks have it that clients may have used it since the power loss.
     partial,  ///< Fewer bricks have it, but heal can restore it from them.
-    lost,     ///< These bricks cannot restore its content.
+    /// These bricks cannot restore its content, but no sync or checkpoint has covered any of it.
+    unsynced,
+    /// The same, except that the last checkpoint of a brick has. The others may have made none.
+    barely_checkpointed,
+    lost,  ///< These bricks cannot restore its content, on which a program may rely.
   };
+  static bool is_unreadable(Remains remains) { return remains > Remains::partial; }
+  static bool may_be_new(Remains remains) {
+    return is_unreadable(remains) && remains != Remains::lost;
+  }
 
   /// Excludes all changes of one directory's names until release().
   class DirectoryLock {
@@ -54,6 +62,10 @@ class NameRecovery {
     ChildSet locked;
     ChildSet current;   ///< The bricks that have all synced names.
     ChildSet unfilled;  ///< The bricks on which heal has created the directory, and not filled it.
+    /// The bricks that have lost nothing but unsynced changes with their power. They may be missing
+    /// from `current` for that reason alone.
+    ChildSet lost_power;
+    bool is_in_doubt = true;  ///< Too few verified bricks are up to date to decide its names.
   };
 
   /// Locks the directory on `holders`, which are a quorum. Suspends.
@@ -66,6 +78,12 @@ class NameRecovery {
   virtual Dict request() const { return {}; }
   /// Assesses a regular file that some of the bricks lack. May suspend.
   virtual Result<Remains> assess(const NameSurvey::Object& file) = 0;
+  /// Empties a file for which may_be_new() holds, and gives all bricks a copy with the attributes
+  /// of `source`. The new copies are anonymous inodes. Suspends.
+  virtual Result<Void> restore_as_empty(const NameSurvey::Object& /*file*/,
+                                        std::size_t /*source*/) {
+    return group_.raise(Errno::opnotsupp);
+  }
 
   Call& call_;
   const ChildSet bricks_;
@@ -74,6 +92,13 @@ class NameRecovery {
   using Locks = std::map<Gfid, std::unique_ptr<DirectoryLock>>;
   using Assessment = std::map<Gfid, Remains>;
   enum class Next : std::uint8_t { finish, repeat };
+  /// Which bricks can count as up to date besides those that are, from the strictest rule on.
+  enum class Admitted : std::uint8_t { none, unfilled, quorum };
+  struct Choice {
+    std::size_t reference;
+    /// The files of the reference that cannot be read, and whose creation a brick has lost.
+    std::vector<Gfid> unsynced_files;
+  };
 
   // name_recovery.cc
   Result<Void> lock_directories(const NameSurvey& survey, Locks& locks);
@@ -87,11 +112,15 @@ class NameRecovery {
   Result<Void> sync(const Locks& locks, ChildSet bricks);
 
   // reference_brick.cc
-  ChildSet find_valid(const NameSurvey& survey, const Locks& locks, bool admits_unfilled) const;
-  std::optional<std::size_t> choose_reference(const NameSurvey& survey, const Locks& locks,
-                                              const Assessment& assessment) const;
+  ChildSet find_valid(const NameSurvey& survey, const Locks& locks, Admitted admitted) const;
+  std::optional<Choice> choose_reference(const NameSurvey& survey, const Locks& locks,
+                                         const Assessment& assessment) const;
+  static std::vector<Gfid> find_unsynced_files(const NameSurvey& survey, const Locks& locks,
+                                               const Assessment& assessment, ChildSet valid,
+                                               std::size_t reference);
 
   ChildGroup& group_;
+  ChangedNames changed_names_;
 };
 
 }  // namespace ashlar::cluster

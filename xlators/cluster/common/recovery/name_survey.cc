@@ -33,6 +33,8 @@ Result<Void> NameSurvey::run(const EntryName& first) {
       TRY_VOID(add_object(take(due_objects_)));
     } else if (!due_searches_.empty()) {
       TRY_VOID(search_directories(take(due_searches_)));
+    } else if (!unrecorded_.empty()) {
+      TRY_VOID(search_changes(take(unrecorded_)));
     } else {
       return Void{};
     }
@@ -106,9 +108,8 @@ Result<Void> NameSurvey::add_object(const Gfid& gfid) {
     object.holders.add(brick);
   }
   if (object.stat.is_dir()) return locate_directory(object);
-  locate_file(object);
   due_searches_.insert(gfid);
-  return Void{};
+  return locate_file(object);
 }
 
 /// The ancestors are added too: if moved directories followed different bricks, each could end up
@@ -130,31 +131,59 @@ Result<Void> NameSurvey::locate_directory(Object& directory) {
 }
 
 /// A file can have hundreds of hard links. Those that all bricks record are not looked up.
-void NameSurvey::locate_file(Object& file) {
+Result<Void> NameSurvey::locate_file(Object& file) {
   std::map<EntryName, ChildSet> recorded;
-  for (const std::size_t brick : file.holders)
-    for (const EntryName& name : recorded_names_in((*file.copies[brick])->xdata))
-      recorded[name].add(brick);
+  for (const std::size_t brick : file.holders) {
+    const Lookup::Reply& copy = **file.copies[brick];
+    const std::set<EntryName> own = recorded_names_in(copy.xdata);
+    for (const EntryName& name : own) recorded[name].add(brick);
+    if (own.size() < copy.stat.nlink) unrecorded_.insert(file.stat.gfid);
+  }
   has_back_references &= !recorded.empty();
   for (const auto& [name, bricks] : recorded)
     if (name.directory == anonymous_directory_gfid(group_))
       file.hiding |= bricks;
     else if (bricks != bricks_ || file.stat.nlink == 1)
       due_names_.insert(name);
+  const std::optional<Gfid> home = anonymous_directory_gfid(group_);
+  if (!home || !unrecorded_.contains(file.stat.gfid)) return Void{};
+  TRY(const Answers<Lookup> hidden, ask({.loc = loc_of({*home, file.stat.gfid.text()})}));
+  file.hiding |= succeeded(hidden);
+  return Void{};
+}
+
+/// The bricks that have more links of the file outside `names` than another brick has.
+ChildSet NameSurvey::with_unknown_links(const Gfid& file) const {
+  const Object& object = objects.at(file);
+  const auto count = [&](std::size_t brick) {
+    const std::size_t links = count_other_links(brick, file);
+    return links - std::min<std::size_t>(links, object.hiding.contains(brick));
+  };
+  std::size_t fewest = SIZE_MAX;
+  for (const std::size_t brick : object.holders) fewest = std::min(fewest, count(brick));
+  ChildSet found;
+  for (const std::size_t brick : object.holders)
+    if (count(brick) > fewest) found.add(brick);
+  return found;
 }
 
 /// Looks for links that no back reference shows, in the directories that are known by now.
 Result<Void> NameSurvey::search_directories(const Gfid& file) {
-  const ChildSet holders = objects.at(file).holders - objects.at(file).hiding;
-  std::size_t fewest = SIZE_MAX;
-  for (const std::size_t brick : holders) fewest = std::min(fewest, count_other_links(brick, file));
+  const ChildSet searched = with_unknown_links(file);
   for (const auto& [gfid, bricks] : directories)
-    for (const std::size_t brick : holders& bricks) {
-      if (count_other_links(brick, file) == fewest) continue;
+    for (const std::size_t brick : searched& bricks) {
       const InodePtr directory = group_.inodes().intern(gfid, S_IFDIR);
       TRY(const auto found, names_of_file_on(group_, call_, directory, brick, file));
       for (const std::string& name : found) due_names_.insert({gfid, name});
     }
+  return Void{};
+}
+
+/// Looks for the remaining links in all directories that the power loss may have affected.
+Result<Void> NameSurvey::search_changes(const Gfid& file) {
+  if (with_unknown_links(file).empty()) return Void{};
+  TRY(const std::vector<EntryName> found, changed_.of(file));
+  due_names_.insert(found.begin(), found.end());
   return Void{};
 }
 

@@ -8,15 +8,9 @@
 #include <vector>
 
 #include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/recovery/changed_names.h"
 
 namespace ashlar::cluster {
-
-/// A name in a directory.
-struct EntryName {
-  Gfid directory;
-  std::string name;
-  friend auto operator<=>(const EntryName&, const EntryName&) = default;
-};
 
 /// The names that the gfid2path xattrs in a lookup's reply record. Some may no longer exist.
 std::set<EntryName> recorded_names_in(const Dict& xdata);
@@ -37,10 +31,11 @@ class NameSurvey {
   };
 
   /// xdata  further keys for the lookups of the objects
-  NameSurvey(ChildGroup& group, Call& call, ChildSet bricks, Dict xdata)
-      : group_(group), call_(call), bricks_(bricks), xdata_(std::move(xdata)) {}
+  NameSurvey(ChildGroup& group, Call& call, ChildSet bricks, Dict xdata, ChangedNames& changed)
+      : group_(group), call_(call), bricks_(bricks), xdata_(std::move(xdata)), changed_(changed) {}
 
-  /// cost  1 round trip for each name, object and directory. Suspends.
+  /// cost  1 round trip for each name, object and directory. If a file lacks gfid2path xattrs,
+  ///       also as ChangedNames::of(). Suspends.
   /// errors  that of a brick which neither finds something nor reports it absent
   Result<Void> run(const EntryName& first);
 
@@ -65,15 +60,19 @@ class NameSurvey {
   Result<Void> add_name(const EntryName& name);
   Result<Void> add_object(const Gfid& gfid);
   Result<Void> locate_directory(Object& directory);
-  void locate_file(Object& file);
+  Result<Void> locate_file(Object& file);
+  ChildSet with_unknown_links(const Gfid& file) const;
   Result<Void> search_directories(const Gfid& file);
+  Result<Void> search_changes(const Gfid& file);
 
   ChildGroup& group_;
   Call& call_;
   const ChildSet bricks_;
   const Dict xdata_;
+  ChangedNames& changed_;
   std::set<EntryName> due_names_, seen_names_;
   std::set<Gfid> due_objects_, due_searches_;
+  std::set<Gfid> unrecorded_;  ///< Files that have more links than gfid2path xattrs on a brick.
 };
 
 }  // namespace ashlar::cluster

@@ -27,10 +27,14 @@ std::size_t most_names(const NameSurvey& survey, ChildSet bricks, const Gfid& ob
 /// directory, or agree with all bricks that are.
 ///
 /// There may be none if a file has moved from a removed directory into a new one, and heal has
-/// created both on the other bricks. With `admits_unfilled`, such an empty directory counts as up
+/// created both on the other bricks. With Admitted::unfilled, such an empty directory counts as up
 /// to date, provided that no object loses a link by that.
+///
+/// There may also be none if the only verified brick is stale for one directory, and has displaced
+/// the others for another. Every synced change is on a quorum, so with Admitted::quorum a name also
+/// counts if a quorum of those others agree on it.
 ChildSet NameRecovery::find_valid(const NameSurvey& survey, const Locks& locks,
-                                  bool admits_unfilled) const {
+                                  Admitted admitted) const {
   ChildSet valid = bricks_;
   for (const auto& [name, targets] : survey.names) {
     const ChildSet holders = survey.directories.at(name.directory);
@@ -46,32 +50,61 @@ ChildSet NameRecovery::find_valid(const NameSurvey& survey, const Locks& locks,
     if (!right.contains(current)) right = current;
     for (const std::size_t brick : lock->second->unfilled | (bricks_ - holders))
       for (const std::size_t other : current)
-        if (admits_unfilled && targets[brick].is_null() && !targets[other].is_null() &&
+        if (admitted != Admitted::none && targets[brick].is_null() && !targets[other].is_null() &&
             survey.count_names(brick, targets[other]) >= survey.count_names(other, targets[other]))
+          right.add(brick);
+    const ChildSet lost_power = lock->second->lost_power;
+    for (const std::size_t brick : admitted == Admitted::quorum ? lost_power : ChildSet())
+      for (const std::size_t other : current)
+        // On a disk that heal has yet to fill, only another name explains that one is missing.
+        if (is_quorum(agreeing_with(targets, lost_power, brick)) &&
+            (!targets[brick].is_null() || targets[other].is_null() ||
+             survey.count_names(brick, targets[other]) > 0))
           right.add(brick);
     valid &= right;
   }
   return valid;
 }
 
-/// Any valid brick would keep the guarantees, so the ranking only chooses the one that loses least.
-/// Returns nothing if each brick has missed a synced change.
-std::optional<std::size_t> NameRecovery::choose_reference(const NameSurvey& survey,
-                                                          const Locks& locks,
-                                                          const Assessment& assessment) const {
-  ChildSet valid = find_valid(survey, locks, false);
-  if (valid.empty()) valid = find_valid(survey, locks, true);
+/// A valid brick that has no name for a file has either removed it or lost its creation. In the
+/// first case it is further on than the reference, and ranks higher unless the file has no content
+/// to lose. In the second case nothing has made the file durable, so it may be empty.
+std::vector<Gfid> NameRecovery::find_unsynced_files(const NameSurvey& survey, const Locks& locks,
+                                                    const Assessment& assessment, ChildSet valid,
+                                                    std::size_t reference) {
+  for (const auto& [directory, lock] : locks) valid -= lock->unfilled;
+  std::vector<Gfid> files;
+  for (const auto& [gfid, object] : survey.objects)
+    if (may_be_new(assessment.at(gfid)) && survey.count_names(reference, gfid) > 0 &&
+        !(object.holders - object.hiding).contains(valid))
+      files.push_back(gfid);
+  return files;
+}
+
+/// The names of any valid brick would keep the guarantees, so the ranking chooses the one that
+/// loses least. Returns nothing if each brick has missed a synced change.
+std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
+    const NameSurvey& survey, const Locks& locks, const Assessment& assessment) const {
+  ChildSet valid;
+  for (const Admitted admitted : {Admitted::none, Admitted::unfilled, Admitted::quorum})
+    if (valid.empty()) valid = find_valid(survey, locks, admitted);
   if (valid.empty()) return std::nullopt;
   // The absent bricks may have the rest of a file that a verified brick has acknowledged.
   if (bricks_ != group_.all() && !(valid - survey.unverified).empty()) valid -= survey.unverified;
   const auto drawbacks = [&](std::size_t brick) {
     std::size_t hidden = 0, lost = 0, dropped = 0, partial = 0, other_links = 0, names = 0;
+    Remains emptied = Remains::whole;
+    std::pair<std::int64_t, std::int64_t> age;  // the negated ctime of the newest emptied file
     for (const auto& [gfid, object] : survey.objects) {
       const std::size_t count = survey.count_names(brick, gfid);
       const bool is_named = count > 0 || object.holders.contains(brick);
       const Remains remains = assessment.at(gfid);
       hidden += object.hiding.contains(brick) && count < most_names(survey, valid, gfid);
       lost += is_named && remains == Remains::lost;
+      if (is_named && may_be_new(remains)) {
+        emptied = std::max(emptied, remains);
+        age = std::min(age, {-object.stat.ctime.sec, -std::int64_t{object.stat.ctime.nsec}});
+      }
       dropped += !is_named && remains == Remains::whole;
       partial += is_named && remains == Remains::partial;
       other_links += object.holders.contains(valid) ? survey.count_other_links(brick, gfid) : 0;
@@ -82,6 +115,8 @@ std::optional<std::size_t> NameRecovery::choose_reference(const NameSurvey& surv
     const bool keeps_nothing = names == 0 && other_links == 0;
     return std::tuple(hidden,   // An interrupted heal has left an object without its name.
                       lost,     // A name would lead to a file that cannot be read.
+                      emptied,  // A file would become empty.
+                      age,      // Either way one would, and the newer file has replaced the other.
                       dropped,  // A usable object would be deleted.
                       // A link that was not found would not reach the other bricks.
                       other_links, survey.unverified.contains(brick), keeps_nothing, partial,
@@ -92,7 +127,7 @@ std::optional<std::size_t> NameRecovery::choose_reference(const NameSurvey& surv
   std::size_t best = valid.front();
   for (const std::size_t brick : valid)
     if (drawbacks(brick) < drawbacks(best)) best = brick;
-  return best;
+  return Choice{best, find_unsynced_files(survey, locks, assessment, valid, best)};
 }
 
 }  // namespace ashlar::cluster

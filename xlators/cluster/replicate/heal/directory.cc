@@ -28,7 +28,7 @@ struct Healer::EntryPlan {
   std::vector<std::size_t> order;  ///< The children whose names are crawled, sinks first.
   std::size_t newest = 0;          ///< The source with the latest mtime, and then ctime.
   bool is_full = true;
-  bool needs_recovery = false;           ///< See are_names_in_doubt().
+  bool needs_recovery = false;           ///< See needs_name_recovery().
   std::unordered_set<std::string> seen;  ///< In a full crawl, the names that are already healed.
 };
 
@@ -93,7 +93,7 @@ std::optional<Healer::EntryPlan> Healer::plan_entries(Call& call, const InodePtr
   EntryPlan plan;
   plan.present = present;
   plan.before = found.witnesses;
-  plan.needs_recovery = are_names_in_doubt(found.seen, group_.arbiters());
+  plan.needs_recovery = needs_name_recovery(found.seen, group_.arbiters());
   // Without a source, all names are kept. Otherwise blamed replicas have no say, even if the
   // directory is dirty; the other replicas are merged then.
   const bool merges = direction->sources.empty() || direction->sinks.empty() ||

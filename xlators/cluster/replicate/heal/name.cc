@@ -63,7 +63,7 @@ Result<Healed> Healer::lock_and_heal_name(const Call& caller, const Loc& place, 
   BrickLock lock = BrickLock::make(group_, place.parent, Extent::of_names({place.name}), call);
   if (!lock_all(lock, present, false)) return Healed::incomplete;
   Inspection directory = look(call, Loc::of(place.parent), {}, present);
-  if (request.op == HealOp::none && are_names_in_doubt(directory.seen, group_.arbiters())) {
+  if (request.op == HealOp::none && needs_name_recovery(directory.seen, group_.arbiters())) {
     unlock_all(lock, present);
     TRY_VOID(recover_name(call, place, present));
     if (!lock_all(lock, present, false)) return Healed::incomplete;

@@ -62,6 +62,8 @@ class Healer::Recovery final : public cluster::NameRecovery {
     held->current -=
         outranked_reverted(held->directory.seen, healer_.group_.arbiters(), ChangeType::entry);
     held->unfilled = self_accused(held->directory.witnesses, ChangeType::entry);
+    held->lost_power = with_power_loss(held->directory.seen);
+    held->is_in_doubt = are_names_in_doubt(held->directory.seen, healer_.group_.arbiters());
     return held;
   }
 

@@ -79,10 +79,12 @@ class ScriptedClient {
     std::string verb, path, argument;
     std::istringstream(command) >> verb >> path >> argument;
     TRY(const Loc place, find(path));
-    if (verb == "put") {
+    if (verb == "put" || verb == "cp") {  // the second does not sync
       TRY(const auto made, client.create(place.parent, place.name));
       TRY_VOID(client.write(made.fd, 0, argument.empty() ? path : argument));
-      TRY_VOID(client.send(Fsync{.fd = made.fd}));
+      if (verb == "put") TRY_VOID(client.send(Fsync{.fd = made.fd}));
+    } else if (verb == "wait") {  // for a checkpoint of each brick
+      this_fiber::sleep_for(std::chrono::minutes(1));
     } else if (verb == "mkdir") {
       TRY_VOID(client.mkdir(place.parent, place.name));
     } else if (!place.inode) {
@@ -130,6 +132,25 @@ class LostJournals {
     };
     record();
     user.run(unsynced, record);
+  }
+
+  /// Leaves all states as a volume with storage.gfid2path off has them.
+  void drop_back_references() {
+    for (auto& state : images_)
+      for (sim::TreeImage& image : state)
+        for (auto& [inode, node] : image.nodes)
+          std::erase_if(node.xattrs, [](const auto& xattr) {
+            return xattr.first.starts_with("trusted.gfid2path.");
+          });
+  }
+
+  /// Restarts all bricks. The server of `survivor` keeps its power.
+  void cut_power_except(std::size_t survivor, const Commits& commits) {
+    for (std::size_t brick = 0; brick < group_.size(); ++brick) {
+      brick == survivor ? group_.stop(brick) : group_.cut_power(brick);
+      images_.at(commits[brick])[brick].write_to(group_.path(brick));
+      group_.start(brick);
+    }
   }
 
   /// Restarts all bricks except `absent`.

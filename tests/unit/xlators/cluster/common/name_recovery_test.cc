@@ -111,6 +111,42 @@ TEST_F(NameRecoveryTest, AClientKeepsRenamesAtomicWithoutOneBrick) {
     });
 }
 
+TEST_F(NameRecoveryTest, ARenameIsAtomicWithoutBackReferences) {
+  for (const Script& script : {replacement, Script{replacement.synced, "mv b/y a/x"}})
+    with_script({"disperse3", "replica3"}, script, [](SimGroup& group, LostJournals& disks) {
+      disks.drop_back_references();
+      expect_daemon_recovers(group, disks, {0, 1, 1});
+      expect_client_recovers(group, disks, {0, 1, 0}, {2});
+    });
+}
+
+TEST_F(NameRecoveryTest, EveryRenameIsAtomicIfTheVerifiedReplicaIsStaleForOneDirectory) {
+  for (const std::string layout : {"replica3", "arbiter"})
+    for (const std::string stale : {"a", "b"})
+      for (const char* rename : {"mv a/x b/z", "mv a/x b/y", "mv b/y a/z", "mv b/y a/x"})
+        REQUIRE_BRICKS(simulate(1, plan_of(layout), [&](SimGroup& group) {
+          SCOPED_TRACE(fmt::format("{}, stale for {}: {}", layout, stale, rename));
+          ScriptedClient(group).run(replacement.synced);
+          group.stop(1);
+          ScriptedClient(group).run(fmt::format("put {0}/missed, rm {0}/missed", stale));
+          group.start(1);
+          LostJournals disks(group, "", rename);
+          disks.cut_power_except(1, {0, 1, 0});
+          disks.expect_atomic(heal_everything(group), {0, 1});
+          for (const char* first : {"a", "b"}) {
+            disks.cut_power_except(1, {0, 1, 0});
+            std::optional<ScriptedClient> user(group);
+            user->run(fmt::format("chmod {}", first));  // which blames the unverified replicas
+            const auto listed = user->client.list(user->find(first).value().inode).value();
+            const Files seen = user->files();
+            user.reset();
+            for (const std::string& name : listed) EXPECT_TRUE(seen.contains(first + ("/" + name)));
+            disks.expect_atomic(seen, {0, 1});
+            EXPECT_EQ(heal_everything(group), seen);
+          }
+        }));
+}
+
 TEST_F(NameRecoveryTest, AListingShowsWhatALookupWillFind) {
   with_script({"disperse3", "replica3"}, {"put x", "mv x y"},
               [](SimGroup& group, LostJournals& disks) {
@@ -139,6 +175,22 @@ TEST_F(NameRecoveryTest, AReturningBrickDoesNotReplaceAFileThatWasWrittenMeanwhi
   });
 }
 
+TEST_F(NameRecoveryTest, AReturningBrickDoesNotRemoveAFileThatWasWrittenWithoutOpenOrSync) {
+  with_script({"disperse3"}, replacement, [](SimGroup& group, LostJournals& disks) {
+    disks.cut_power({0, 0, 1}, {2});
+    {
+      ScriptedClient user(group);
+      const FdPtr fd = Fd::anonymous(user.find("b/y").value().inode, O_RDWR);
+      ASSERT_TRUE(user.client.write(fd, 0, "written"));
+      settle();
+    }
+    group.stop(1);
+    group.start(2);
+    EXPECT_NE(ScriptedClient(group).files()["b/y"], "a/x");
+    EXPECT_EQ(heal_everything(group), (Files{{"a/x", "a/x"}, {"b/y", "written"}}));
+  });
+}
+
 TEST_F(NameRecoveryTest, FilesThatOnlyTwoBricksHaveSurviveALostChmodAndRename) {
   REQUIRE_BRICKS(simulate(1, plan_of("disperse3"), [](SimGroup& group) {
     ScriptedClient(group).run("mkdir a");
@@ -158,6 +210,69 @@ TEST_F(NameRecoveryTest, ANewDiskDoesNotOutvoteABrickThatHasLostAnUnsyncedFile) 
     std::filesystem::create_directory(group.path(2));
     EXPECT_EQ(heal_everything(group), (Files{{"a/x", "a/x"}}));
   }));
+}
+
+/// The first and the last state each have a file under the name that too few bricks have.
+TEST_F(NameRecoveryTest, EveryUnsyncedSaveLeavesTheNewFileEmptyIfNeitherCanBeRead) {
+  const std::vector<std::pair<Script, Files>> saves = {
+      {{"put x", "cp t, mv t x"}, {{"x", ""}}},
+      {{"put x", "rm x, cp x new"}, {{"x", ""}}},
+      {{"put x", "cp t, mv t x, wait"}, {{"x", ""}}},
+      {{"cp x, wait", "cp t, mv t x, wait"}, {{"x", ""}}},
+      {{"put x, put t", "mv t x, cp t new"}, {{"t", ""}, {"x", "t"}}}};
+  for (const auto& [script, expected] : saves)
+    with_script({"disperse3", "disperse6"}, script, [&](SimGroup& group, LostJournals& disks) {
+      const std::size_t last = disks.states.size() - 1;
+      const std::string newest = expected.begin()->first;
+      const Gfid gfid = ScriptedClient(group).find(newest).value().gfid();
+      for (const auto& [a, b] : {std::pair<std::size_t, std::size_t>{0, last}, {last, 0}}) {
+        if (group.size() == 6) {
+          disks.cut_power({a, a, a, b, b, b});
+        } else {
+          disks.cut_power({a, b, 0}, {2});
+          EXPECT_EQ(ScriptedClient(group).files(), expected);
+        }
+        EXPECT_EQ(heal_everything(group), expected);
+        EXPECT_EQ(ScriptedClient(group).find(newest).value().gfid(), gfid);
+      }
+    });
+}
+
+TEST_F(NameRecoveryTest, TheFilesOfAnUnsyncedSaveAreKeptInSalvage) {
+  with_script({"disperse3"}, {"put x", "cp t, mv t x"}, [](SimGroup& group, LostJournals& disks) {
+    disks.cut_power({0, 2, 0}, {2});
+    ScriptedClient(group).run("write x again");
+    EXPECT_EQ(heal_everything(group), (Files{{"x", "again"}}));
+    for (std::size_t brick = 0; brick < 3; ++brick) {
+      std::size_t copies = 0;
+      for (const auto& entry :
+           std::filesystem::recursive_directory_iterator(group.path(brick) + "/.glusterfs/salvage"))
+        copies += entry.is_regular_file() && entry.file_size() > 0;
+      EXPECT_GE(copies, 1U) << "brick " << brick;
+    }
+  });
+}
+
+TEST_F(NameRecoveryTest, EveryStepThatRestoresAnUnsyncedSaveCanBeInterrupted) {
+  const std::set<std::string_view> changes = {"rename",  "link",    "mknod",   "mkdir",
+                                              "setattr", "xattrop", "fxattrop"};
+  with_script({"disperse3"}, {"put x", "cp t, mv t x"}, [&](SimGroup& group, LostJournals& disks) {
+    for (std::size_t passed = 0, sent = 1; sent > passed; ++passed) {
+      SCOPED_TRACE(passed);
+      disks.cut_power({0, 2, 0}, {2});
+      sent = 0;
+      {
+        ScriptedClient user(group);
+        for (std::size_t brick = 0; brick < 2; ++brick)
+          SimGroup::gate(*user.graph, brick).before = [&](std::string_view fop) {
+            return changes.contains(fop) && ++sent > passed ? Errno::notconn : Errno::ok;
+          };
+        user.files();
+      }
+      EXPECT_EQ(ScriptedClient(group).files(), (Files{{"x", ""}}));
+      EXPECT_EQ(heal_everything(group), (Files{{"x", ""}}));
+    }
+  });
 }
 
 TEST_F(NameRecoveryTest, AStaleBrickNeitherRemovesNorRestoresSyncedNames) {
