@@ -104,6 +104,7 @@ constexpr std::array features = {
     Feature{"kills", &Shape::has_killed_bricks, 40, has_outages},
     Feature{"no-mount-id", &Shape::lacks_mount_identity, 20, has_outages},
     Feature{"appends", &Shape::has_small_appends, 30, has_outages},
+    Feature{"names", &Shape::has_split_names, 40, has_outages},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

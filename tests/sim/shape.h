@@ -84,6 +84,7 @@ struct Shape {
   bool has_reverts = false;           ///< Disks return to an earlier state.
   bool has_full_disks = false;        ///< Bricks start, sync and stop on full disks.
   bool has_killed_bricks = false;     ///< Their servers may reboot cleanly afterwards.
+  bool has_split_names = false;       ///< The disks keep different changes of names.
   bool lacks_mount_identity = false;  ///< As on ZFS before Linux 6.8.
 
   std::uint32_t user() const { return is_unprivileged ? 1000 : 0; }

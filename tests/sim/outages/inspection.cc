@@ -76,7 +76,7 @@ class Inspection {
     }
     if (must_work && is_listed != found.has_value())
       wrong("/{} is {}", path, is_listed ? "listed but not found" : "found but not listed");
-    if (is_healed_) target.settle(gfid);
+    if (is_healed_ || tree_.are_names_final) target.settle(gfid);
     if (!found) return;
     found_[gfid].push_back("/" + path);
     const InodePtr inode = session_.inode(found->stat);

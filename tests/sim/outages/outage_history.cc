@@ -64,10 +64,24 @@ class OutageHistory {
       if (shape_.has_full_disks) events.push_back(&OutageHistory::run_on_full_disks);
       if (shape_.has_full_disks && shape_.is_dispersed())
         events.push_back(&OutageHistory::sync_on_full_disk);
+      if (shape_.has_split_names) add_events_for_names(events);
     }
     return events[random_.below(events.size())];
   }
-  Mix draw_mix() { return static_cast<Mix>(random_.below(TreeUser::mixes)); }
+  void add_events_for_names(std::vector<Event>& events) const {
+    events.insert(events.end(), 2, &OutageHistory::split_rename);
+    if (!shape_.is_dispersed()) events.push_back(&OutageHistory::spare_stale_server);
+    if (!shape_.has_absences) return;
+    events.push_back(&OutageHistory::return_stale_servers);
+    if (!shape_.is_dispersed()) events.push_back(&OutageHistory::interrupt_heal_of_rename);
+    if (shape_.is_dispersed() && shape_.has_full_disks)
+      events.push_back(&OutageHistory::recover_on_full_disks);
+  }
+  Mix draw_mix() {
+    if (shape_.has_split_names && random_.one_in(2))
+      return random_.one_in(3) ? Mix::moves : Mix::reuse;
+    return static_cast<Mix>(random_.below(TreeUser::mixes));
+  }
   /// Short times are as likely as long ones. The longest is 2 to the power of `bits` milliseconds.
   Nanos draw_time(std::uint64_t bits) {
     return Nanos(random_.below(std::uint64_t{1'000'000} << random_.below(bits + 1)));
@@ -466,6 +480,149 @@ class OutageHistory {
     reached("files are synced while one brick is down and another is full");
     user_.sync_files();
     rack_.make_room();
+  }
+
+  // --- Events for names ---
+
+  /// Only some disks keep a rename. The outcome that a client sees is final, and a file that it
+  /// syncs keeps a name, even if the servers that return have more of the rename than the others.
+  void split_rename() {
+    await_checkpoints();
+    Servers servers = rack_.running();
+    const Servers left_off = shape_.has_absences ? spare_servers() : Servers();
+    const bool exchanges = !left_off.empty() && random_.one_in(2);
+    rack_.commit_journals_once(servers);
+    user_.act(Mix::renames, false);
+    rack_.commit_journals_once(exchanges ? left_off : any_servers());
+    cut_all_power();
+    tree_.lose_unsynced();
+    for (const std::size_t server : left_off) away_.insert(servers.extract(server));
+    note_event("a power loss after a rename");
+    start_without_daemon(servers);
+    tree_.are_names_final = !exchanges;
+    user_.inspect(false);
+    tree_.are_names_final = false;
+    if (!exchanges) return;
+    user_.sync_files();
+    for (const auto& [path, gfid] : tree_.paths)
+      if (PromisedObject& file = tree_.objects.at(gfid); !file.is_dir)
+        file.links.rule_out(0, "was synced after the power loss");
+    const Servers second = draw_servers(left_off.size());
+    rack_.stop_bricks(second);
+    rack_.start_bricks(std::exchange(away_, {}));
+    reached("servers that have kept a rename return while others are away");
+    note_event("an exchange of servers");
+    this_fiber::sleep_for(reconnect_time);
+    user_.browse();
+    rack_.start_bricks(second);
+  }
+
+  void start_without_daemon(const Servers& servers) {
+    rack_.start_bricks(servers);
+    rack_.start_clients();
+    this_fiber::sleep_for(reconnect_time);
+  }
+
+  /// Stops some servers, and makes synced changes without them. The daemon stays down.
+  Servers make_stale_servers(Mix mix, bool they_die = false) {
+    await_checkpoints();
+    const Servers stale = draw_servers(redundancy());
+    cluster_.kill(*cluster_.daemon());
+    if (they_die) rack_.commit_journals_once(stale);
+    they_die ? rack_.cut_power(stale) : rack_.stop_bricks(stale);
+    note_event(they_die ? "the death of servers" : "a shutdown of servers");
+    this_fiber::sleep_for(reconnect_time);
+    for (std::uint64_t left = 1 + random_.below(2); left > 0; --left) user_.act(mix, true);
+    return stale;
+  }
+
+  /// Cuts the power. The stale servers boot, and as many others do not. Returns those others.
+  Servers boot_stale_servers(const Servers& stale) {
+    Servers servers = rack_.running();
+    const Servers left_off = draw_servers(redundancy());
+    cut_all_power();
+    tree_.lose_unsynced();
+    for (const std::size_t server : left_off) servers.erase(server);
+    servers.insert(stale.begin(), stale.end());
+    reached("stale servers take the place of others after a power loss");
+    note_event("a power loss after which they replace others");
+    start_without_daemon(servers);
+    return left_off;
+  }
+
+  /// The stale servers have all data, so everything is readable, under the names that were synced.
+  /// A replica that is the only one known to have lost power waits for the absent one, which may
+  /// have kept its cache. Stale replicas therefore lose power too.
+  void return_stale_servers() {
+    const Servers stale =
+        make_stale_servers(Mix::moves, !shape_.is_dispersed() || random_.one_in(2));
+    rack_.commit_journals_once(rack_.running());
+    const Servers left_off = boot_stale_servers(stale);
+    user_.inspect(false);
+    rack_.start_bricks(left_off);
+  }
+
+  /// A file that the stale servers lack needs a rollback, which full disks prevent for a while.
+  void recover_on_full_disks() {
+    const Servers stale = make_stale_servers(Mix::copies);
+    rack_.commit_journals_once(rack_.running());
+    user_.append_more();
+    rack_.commit_journals_once(draw_servers(redundancy()));
+    const Servers left_off = boot_stale_servers(stale);
+    user_.browse();
+    rack_.start_bricks(left_off);
+    rack_.fill_disks(rack_.running(), Rack::Shortage::data);
+    reached("heal meets a file that it cannot roll back yet");
+    note_event("a heal on full disks");
+    rack_.start_daemon();
+    this_fiber::sleep_for(2 * reconnect_time);
+    user_.browse();
+    rack_.make_room();
+  }
+
+  /// The only replica that keeps its power has missed earlier changes of names.
+  void spare_stale_server() {
+    const Servers stale = make_stale_servers(Mix::renames), others = rack_.running();
+    rack_.start_bricks(stale);
+    this_fiber::sleep_for(reconnect_time);
+    await_checkpoints();
+    rack_.commit_journals_once(others);
+    user_.act(Mix::renames, false);
+    rack_.kill_processes();
+    rack_.cut_power(others);
+    tree_.lose_unsynced();
+    reached("only a stale server keeps its power");
+    note_event("their return, and a power loss of the others");
+    start_volume(others);
+  }
+
+  /// A stale replica may become the last one, so heal must not leave a renamed file without a name
+  /// there when it loses its source.
+  void interrupt_heal_of_rename() {
+    const std::map<std::string, Gfid> old_paths = tree_.paths;
+    const Servers stale = make_stale_servers(Mix::renames), absent = draw_servers(1);
+    const std::set<Gfid> named = rack_.named_objects(stale);
+    rack_.kill_processes();
+    rack_.stop_bricks(absent);
+    const Servers source = rack_.running();
+    start_without_daemon(stale);
+    std::map<std::string, Gfid> left_paths;
+    for (const auto& [path, gfid] : old_paths)
+      if (!tree_.paths.contains(path)) left_paths[path] = gfid;
+    Nursery reader;
+    reader.spawn([&] { user_.browse(left_paths); });
+    this_fiber::sleep_for(50us * random_.below(100));
+    rack_.kill_bricks(source);
+    reader.join();
+    reached("the source of a heal of names fails while a server is away");
+    note_event("an exchange of servers, and the death of the source during heal");
+    const std::set<Gfid> still_named = rack_.named_objects(stale);
+    for (const auto& [path, gfid] : tree_.paths)
+      if (!tree_.objects.at(gfid).is_dir && named.contains(gfid) && !still_named.contains(gfid))
+        cluster_.trace().wrong("heal has left /{} without a name on a stale replica ({})", path,
+                               user_.occasion);
+    rack_.start_bricks(source);
+    rack_.start_bricks(absent);
   }
 
   // --- Recovery ---

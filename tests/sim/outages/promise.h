@@ -15,6 +15,7 @@ class Promise {
   bool allows(const T& value) const { return values_.contains(value); }
   /// Whether a client may see the value after a power loss of all bricks.
   bool allows_after_loss(const T& value) const { return after_loss_.contains(value); }
+  const std::set<T>& values_after_loss() const { return after_loss_; }
   /// Says why no earlier value is allowed.
   std::string_view reason() const { return reason_; }
 
@@ -33,11 +34,11 @@ class Promise {
   void set(bool is_acknowledged, const T& value) {
     change(is_acknowledged, [&](const T&) { return value; });
   }
-  /// A client has seen the value after heal, so only a power loss can bring back another one.
+  /// A client has seen the value after its repair, so only a power loss can bring back another one.
   void settle(const T& value) {
     if (values_.size() == 1) return;
     set(true, value);
-    reason_ = "was seen after heal";
+    reason_ = "was seen after its repair";
   }
   /// `reason` must outlive this object.
   void make_durable(std::string_view reason) {

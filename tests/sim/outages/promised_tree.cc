@@ -97,6 +97,13 @@ void PromisedTree::lose_unsynced() {
   }
 }
 
+bool PromisedTree::may_have_names(const Gfid& directory) const {
+  return std::ranges::any_of(names, [&](const auto& name) {
+    return name.first.first == directory &&
+           name.second.values_after_loss() != std::set{Gfid::null()};
+  });
+}
+
 bool PromisedTree::is_needed(const Name& name) const {
   const Promise<Gfid>& target = names.at(name);
   return !target.allows(Gfid::null()) ||

@@ -49,9 +49,13 @@ struct PromisedTree {
   void make_durable(std::string_view reason);
   /// More bricks than the redundancy have lost power.
   void lose_unsynced();
+  /// Whether the directory can have an entry, now or after a power loss.
+  bool may_have_names(const Gfid& directory) const;
   /// Whether the name must exist, or may lead to an object that must exist.
   bool is_needed(const Name& name) const;
 
+  /// While this is set, what a client sees under a name must stay, even before heal.
+  bool are_names_final = false;
   std::map<Gfid, PromisedObject> objects;
   std::map<Name, Promise<Gfid>> names;
   /// The object of each path, as the application has last seen or changed it.

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "core/reached.h"
+#include "tests/sim/copies.h"
 
 namespace ashlar::sim {
 
@@ -43,6 +44,11 @@ void Rack::commit_journals(const Servers& servers) {
     const std::uint64_t changes = random_.one_in(4) ? random_.below(changes_max) : 0;
     cluster_.file_system(brick).expect_power_loss(changes);
   });
+}
+
+void Rack::commit_journals_once(const Servers& servers) {
+  on_bricks(servers, "commit their journals",
+            [&](std::size_t brick) { cluster_.file_system(brick).expect_power_loss(0); });
 }
 
 void Rack::commit_journals_of_a_set() {
@@ -92,6 +98,15 @@ void Rack::await_checkpoints() {
 }
 
 // --- Disks and clocks ---------------------------------------------------------------------------
+
+std::set<Gfid> Rack::named_objects(const Servers& servers) const {
+  std::set<Gfid> objects;
+  for (const std::size_t brick : bricks_of(servers))
+    for (const auto& [path, copy] : copies_on(cluster_.path(brick)))
+      if (const std::optional<Gfid> gfid = gfid_of(copy); gfid && !path.starts_with(".glusterfs"))
+        objects.insert(*gfid);
+  return objects;
+}
 
 Rack::Snapshots Rack::take_snapshots(const Servers& servers) {
   Snapshots snapshots;

@@ -28,7 +28,9 @@ class Rack {
 
   /// Commits the journals now, and some of them again within one of the next operations.
   void commit_journals(const Servers& servers);
-  /// Does so again for the running bricks of one set.
+  /// Commits the journals now, and not again before the next sync.
+  void commit_journals_once(const Servers& servers);
+  /// Does so for the running bricks of one set.
   void commit_journals_of_a_set();
   void cut_power(const Servers& servers);
   void stop_bricks(const Servers& servers);
@@ -38,6 +40,9 @@ class Rack {
   void start_bricks(const Servers& servers);
   /// Returns when each running brick has synced its file system, and has had time to record that.
   void await_checkpoints();
+
+  /// The objects that have a name on the disks, other than as anonymous inodes.
+  std::set<Gfid> named_objects(const Servers& servers) const;
 
   Snapshots take_snapshots(const Servers& servers);
   void revert(const Servers& servers, const Snapshots& snapshots);

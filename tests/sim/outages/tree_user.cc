@@ -44,7 +44,11 @@ void TreeUser::act(Mix mix, bool syncs) {
        {&U::rename_file, &U::rename_file, &U::rename_directory, &U::replace, &U::save, &U::link,
         &U::unlink, &U::make_directory}},
       {Mix::attributes, {&U::set_mode, &U::set_xattr, &U::set_mode, &U::rename_file}},
-      {Mix::copies, {&U::create}}};
+      {Mix::copies, {&U::create}},
+      {Mix::renames, {&U::rename_file, &U::rename_directory, &U::replace, &U::replace}},
+      {Mix::moves, {&U::rename_file, &U::replace, &U::unlink}},
+      {Mix::reuse,
+       {&U::save, &U::save_again, &U::recreate_file, &U::recreate_directory, &U::make_directory}}};
   random_ = plan_.fork();
   if (!cluster_.selection().admits(fmt::format("burst{}.{}", tree_owner, ++operations_))) return;
   if (mix == Mix::any) mix = static_cast<Mix>(1 + random_.below(mixes - 1));
@@ -90,11 +94,11 @@ void TreeUser::inspect(bool is_healed) {
   inspect_tree(session, tree_, cluster_.trace(), occasion, is_healed);
 }
 
-void TreeUser::browse() {
+void TreeUser::browse(const std::map<std::string, Gfid>& paths) {
   const Using process(cluster_.client(client));
   if (process->is_killed) return;
   Session session(cluster_, *process, tree_owner);
-  for (const auto& [path, gfid] : tree_.paths) {
+  for (const auto& [path, gfid] : paths) {
     const Result<Place> place = session.find(path);
     if (!place || !place->stat || place->stat->is_dir()) continue;
     // The servers may fail at any moment, so an error means nothing.
@@ -151,8 +155,7 @@ void TreeUser::note_creation(bool is_acknowledged, const std::string& path, cons
   last_path_ = path;
 }
 
-Result<Void> TreeUser::create() {
-  const std::string path = new_path();
+Result<Void> TreeUser::create_at(const std::string& path) {
   const Gfid gfid = new_gfid(random_);
   TRY(const Place place, find(path));
   const Create op{.flags = O_CREAT | O_EXCL | O_RDWR, .mode = creation_mode};
@@ -166,8 +169,7 @@ Result<Void> TreeUser::create() {
   return sync_names(place.loc.parent);
 }
 
-Result<Void> TreeUser::make_directory() {
-  const std::string path = new_path();
+Result<Void> TreeUser::make_directory_at(const std::string& path) {
   const Gfid gfid = new_gfid(random_);
   TRY(const Place place, find(path));
   const auto made = traced(fmt::format("mkdir /{} {}", path, gfid.text().substr(0, 8)),
@@ -238,8 +240,7 @@ Result<Void> TreeUser::link() {
   return sync_names(target.loc.parent);
 }
 
-Result<Void> TreeUser::unlink() {
-  const std::string path = pick(Kind::file);
+Result<Void> TreeUser::unlink_at(const std::string& path) {
   if (path == log_path) return Void{};
   TRY(const Place place, find(path));
   const auto done = traced("unlink /" + path, session_->send(Unlink{.loc = place.loc}));
@@ -248,6 +249,42 @@ Result<Void> TreeUser::unlink() {
   if (!done) return std::unexpected(done.error());
   tree_.paths.erase(path);
   return sync_names(place.loc.parent);
+}
+
+/// Saves a file, and begins the next save under the same temporary name.
+Result<Void> TreeUser::save_again() {
+  const std::string to = pick(Kind::file), temporary = new_path();
+  if (to == log_path) return Void{};
+  const bool syncs_rest = std::exchange(syncs_, true);
+  TRY_VOID(create_at(temporary));
+  syncs_ = syncs_rest;
+  TRY_VOID(rename(temporary, to));
+  return create_at(temporary);
+}
+
+Result<Void> TreeUser::recreate_file() {
+  const std::string path = pick(Kind::file);
+  if (path == log_path) return Void{};
+  TRY_VOID(unlink_at(path));
+  return create_at(path);
+}
+
+/// Chooses a directory that no power loss can fill again, because its names would be conditional.
+Result<Void> TreeUser::recreate_directory() {
+  const auto is_empty = [&](const auto& entry) {
+    return tree_.objects.at(entry.second).is_dir && !tree_.may_have_names(entry.second);
+  };
+  const auto empty = std::ranges::find_if(tree_.paths, is_empty);
+  if (empty == tree_.paths.end()) return make_directory();
+  const std::string path = empty->first;
+  TRY(const Place place, find(path));
+  const auto done = traced("rmdir /" + path, session_->send(Rmdir{.loc = place.loc}));
+  tree_.set_name(done.has_value(), promised_name(place.loc), Gfid::null());
+  tree_.drop_link(done.has_value(), place.loc.gfid());
+  if (!done) return std::unexpected(done.error());
+  tree_.paths.erase(path);
+  reached("a directory is removed and created again");
+  return make_directory_at(path);
 }
 
 Result<Void> TreeUser::sync_names(const InodePtr& directory) {

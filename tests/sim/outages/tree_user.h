@@ -13,7 +13,18 @@ namespace ashlar::sim {
 class TreeUser {
  public:
   /// The operations of one period of work.
-  enum class Mix : std::uint8_t { any, data, log, names, attributes, copies };
+  enum class Mix : std::uint8_t {
+    any,
+    data,
+    log,
+    names,
+    attributes,
+    copies,
+    // `any` and `mixes` do not include the following.
+    renames,
+    moves,  ///< Renames and removals of files, which need no new data.
+    reuse,  ///< A name goes to a new object.
+  };
   static constexpr std::size_t mixes = 6;
 
   TreeUser(Cluster& cluster, PromisedTree& tree)
@@ -32,7 +43,8 @@ class TreeUser {
   /// See inspect_tree().
   void inspect(bool is_healed);
   /// Reads the files without checking them, so that the client begins to repair them.
-  void browse();
+  void browse() { browse(tree_.paths); }
+  void browse(const std::map<std::string, Gfid>& paths);
 
   std::size_t client = 0;
   std::string occasion = "before any fault";  ///< Ends each message.
@@ -49,8 +61,10 @@ class TreeUser {
   std::string new_path();
   Result<Place> find(const std::string& path);
 
-  Result<Void> create();
-  Result<Void> make_directory();
+  Result<Void> create() { return create_at(new_path()); }
+  Result<Void> create_at(const std::string& path);
+  Result<Void> make_directory() { return make_directory_at(new_path()); }
+  Result<Void> make_directory_at(const std::string& path);
   void note_creation(bool is_acknowledged, const std::string& path, const Loc& loc,
                      const Gfid& gfid, bool is_dir);
   Result<Void> rename_file();
@@ -59,7 +73,11 @@ class TreeUser {
   Result<Void> save();
   Result<Void> rename(const std::string& from, const std::string& to);
   Result<Void> link();
-  Result<Void> unlink();
+  Result<Void> unlink() { return unlink_at(pick(Kind::file)); }
+  Result<Void> unlink_at(const std::string& path);
+  Result<Void> save_again();
+  Result<Void> recreate_file();
+  Result<Void> recreate_directory();
   Result<Void> sync_names(const InodePtr& directory);
 
   Result<Void> append();
