@@ -37,9 +37,9 @@ bool has_unverified(const ReplicaStates& seen);
 /// Whether all good replicas of a directory are unverified. cluster::NameRecovery must then decide
 /// the names on which they differ, before heal merges the rest.
 bool are_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters);
-/// Whether cluster::NameRecovery must examine the names on which the replicas of a directory differ.
-/// That is also so if a single verified replica decides them, because its brick may be stale for the
-/// other directory of a rename.
+/// Whether cluster::NameRecovery must examine the names on which the replicas of a directory
+/// differ. That is also so if a single verified replica decides them, because its brick may be
+/// stale for the other directory of a rename.
 bool needs_name_recovery(const ReplicaStates& seen, ChildSet arbiters);
 /// The unverified bricks that have not gone back in time, and so still have what they had synced.
 ChildSet with_power_loss(const ReplicaStates& seen);

@@ -92,8 +92,8 @@ class DirectoryHeal : Component {
   /// Suspends; cost 2 round trips each, and their heal, 16 at a time
   Result<Void> complete_directories(const Call& caller, const InodePtr& parent,
                                     const std::set<std::string>& wanted);
-  /// The attributes of the directory under this name, even if its hashed subvolume lacks it. Orphaned
-  /// copies and those that a rename has left do not count. Unlike a lookup, this changes no copy.
+  /// The attributes of the directory under this name, even if its hashed subvolume lacks it.
+  /// Orphaned copies and those that a rename has left do not count. This changes no copy.
   /// errors  those of subvolumes. Suspends; cost 1 round trip, 4 or more without the hashed copy
   Result<std::optional<Iatt>> find_without_heal(Call& call, const Loc& loc);
   /// A subdirectory that is on its hashed subvolume under the ranges `old`, but not under `fresh`.

@@ -40,6 +40,12 @@ void expect_range(Dict& xdata, const std::string& xattr, const Range& range) {
   xdata.set_bytes(create_keys::parent_xattr, xattr + '\0' + range.bytes());
 }
 
+/// Whether the copy of a new directory was not created because its lock was lost, or because an
+/// earlier directory of this name is in the way, whose entries heal must keep.
+bool awaits_heal(const Result<Mkdir::Reply>& made) {
+  return !made && (made.error() == Errno::exist || made.error().xdata.contains(lost_locks_key));
+}
+
 }  // namespace
 
 template <class F>
@@ -401,12 +407,7 @@ Result<Mkdir::Reply> CreateFops::make_directory(Call& call, Mkdir& op, Namespace
       layout[copies[i]].presence = written[i] ? Presence::present : Presence::down;
   }
   cache_new_directory(op.loc, *inode, layout, hashed);
-  // An earlier directory of this name may be in the way, with entries that heal must keep.
-  const auto is_refused = [](const auto& answer) {
-    return !answer &&
-           (answer.error() == Errno::exist || answer.error().xdata.contains(lost_locks_key));
-  };
-  if (std::ranges::any_of(answers, is_refused)) {
+  if (std::ranges::any_of(answers, awaits_heal)) {
     lock.locks.release();
     complete_directory(call, op.loc, gfid);
   }
