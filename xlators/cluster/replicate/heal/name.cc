@@ -357,16 +357,21 @@ Result<bool> Healer::remove_if_empty(Call& call, std::size_t child, const Loc& p
 
 /// Removes an empty directory without a gfid, if only some bricks have it and a change of its
 /// parent was interrupted there. No client would assign the gfid, because a listing may come from a
-/// brick that lacks the name or has a gfid for it. Returns false if a brick keeps the directory.
+/// brick that lacks the name or has a gfid for it. A power loss can leave such a directory too, or
+/// an empty file. Returns false if a brick keeps the object.
 /// cost  0, or 1 round trip for each brick that has it. Suspends.
 Result<bool> Healer::undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
                                             const Inspection& directory) {
   const ChildSet having = succeeded(found.answers) - found.with_gfid();
   if (directory.present != group_.all() || having == group_.all()) return false;
-  for (const std::size_t child : having)
-    if (!found.seen[child]->stat.is_dir() ||
-        directory.witnesses[child]->dirty[ChangeType::entry] == 0)
-      return false;
+  for (const std::size_t child : having) {
+    const Iatt& stat = found.seen[child]->stat;
+    const bool is_interrupted =
+        stat.is_dir() && directory.witnesses[child]->dirty[ChangeType::entry] != 0;
+    const bool is_half_committed =
+        directory.seen[child]->unverified_since && (stat.is_dir() || stat.is_regular());
+    if (!is_interrupted && !is_half_committed) return false;
+  }
   for (const std::size_t child : having) {
     TRY(const bool is_removed, remove_if_empty(call, child, place, found.seen[child]->stat));
     if (!is_removed) return false;

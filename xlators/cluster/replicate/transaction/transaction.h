@@ -408,7 +408,7 @@ class Transaction {
   }
 
   /// Excludes the children with a stale replica of a directory that is removed, because they cannot
-  /// tell whether it is empty.
+  /// tell whether it is empty. If the quorum needs them, they must agree with the good replicas.
   /// cost  0, or 1 round trip if a child is down or seems stale, since blame may have changed
   /// errors  notconn: no quorum is left
   Result<Void> exclude_stale_for_rmdir() {
@@ -425,6 +425,11 @@ class Transaction {
         continue;
       }
       const ChildSet behind = members() - *good - group_.arbiters();
+      // After a power loss of two bricks, both can count as stale although they lack nothing.
+      if (!behind.empty() && members() == group_.all() && !is_quorum(members() - behind)) {
+        TRY_VOID(check_alike_empty(group_, call_, directory, members()));
+        continue;
+      }
       if (!behind.empty()) TRY_VOID(leave_out(behind));
       if (may_have_different_entries(group_, replicas_, call_, directory, members()))
         TRY_VOID(check_alike_empty(group_, call_, directory, members()));

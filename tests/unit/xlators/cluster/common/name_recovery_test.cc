@@ -147,6 +147,18 @@ TEST_F(NameRecoveryTest, EveryRenameIsAtomicIfTheVerifiedReplicaIsStaleForOneDir
         }));
 }
 
+TEST_F(NameRecoveryTest, ADirectoryCanBeRemovedWhileOnlyOneReplicaIsVerified) {
+  with_script({"replica3"}, {"mkdir a, mkdir b, put b/x", ""},
+              [](SimGroup& group, LostJournals& disks) {
+                disks.cut_power_except(1, {0, 0, 0});
+                ScriptedClient user(group);
+                user.run("rmdir a");
+                const auto refused = user.client.send(Rmdir{.loc = user.find("b").value()});
+                ASSERT_FALSE(refused);
+                EXPECT_EQ(refused.error(), Errno::notempty);
+              });
+}
+
 TEST_F(NameRecoveryTest, AListingShowsWhatALookupWillFind) {
   with_script({"disperse3", "replica3"}, {"put x", "mv x y"},
               [](SimGroup& group, LostJournals& disks) {
