@@ -417,8 +417,10 @@ class OutageHistory {
       heal();
     }
     work_for_a_while();
+    const bool loses_removal = shape_.has_split_names && random_.one_in(2);
+    if (loses_removal) user_.act(Mix::moves, true);
     Servers stopped = servers;
-    const std::uint64_t way = random_.below(4);
+    const std::uint64_t way = loses_removal ? 3 : random_.below(4);
     if (way == 0) stopped = stop_volume();
     if (way == 1) rack_.stop_bricks(servers);
     if (way == 2) rack_.cut_power(servers);
@@ -493,7 +495,9 @@ class OutageHistory {
     const bool exchanges = !left_off.empty() && random_.one_in(2);
     rack_.commit_journals_once(servers);
     user_.act(Mix::renames, false);
-    rack_.commit_journals_once(exchanges ? left_off : any_servers());
+    Servers committing = left_off;
+    while (!exchanges && committing == left_off) committing = any_servers();
+    rack_.commit_journals_once(committing);
     cut_all_power();
     tree_.lose_unsynced();
     for (const std::size_t server : left_off) away_.insert(servers.extract(server));
@@ -502,7 +506,11 @@ class OutageHistory {
     tree_.are_names_final = !exchanges;
     user_.inspect(false);
     tree_.are_names_final = false;
-    if (!exchanges) return;
+    if (!exchanges) {
+      // Later changes would make the absent servers stale in any case.
+      if (!random_.one_in(3)) rack_.start_bricks(std::exchange(away_, {}));
+      return;
+    }
     user_.sync_files();
     for (const auto& [path, gfid] : tree_.paths)
       if (PromisedObject& file = tree_.objects.at(gfid); !file.is_dir)

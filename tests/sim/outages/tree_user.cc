@@ -45,7 +45,8 @@ void TreeUser::act(Mix mix, bool syncs) {
         &U::unlink, &U::make_directory}},
       {Mix::attributes, {&U::set_mode, &U::set_xattr, &U::set_mode, &U::rename_file}},
       {Mix::copies, {&U::create}},
-      {Mix::renames, {&U::rename_file, &U::rename_directory, &U::replace, &U::replace}},
+      {Mix::renames,
+       {&U::rename_file, &U::rename_directory, &U::replace_for_certain, &U::replace_for_certain}},
       {Mix::moves, {&U::rename_file, &U::replace, &U::unlink}},
       {Mix::reuse,
        {&U::save, &U::save_again, &U::recreate_file, &U::recreate_directory, &U::make_directory}}};
@@ -193,6 +194,16 @@ Result<Void> TreeUser::replace() {
   const std::string to = pick(Kind::file);
   last_path_.clear();
   return rename(pick(Kind::file), to);
+}
+
+/// Unlike replace(), this does not choose a pair for which a rename does nothing.
+Result<Void> TreeUser::replace_for_certain() {
+  std::vector<std::string> files;
+  for (const auto& [path, gfid] : tree_.paths)
+    if (path != log_path && !tree_.objects.at(gfid).is_dir) files.push_back(path);
+  if (files.size() < 2) return rename_file();
+  const std::size_t from = random_.below(files.size());
+  return rename(files[from], files[(from + 1 + random_.below(files.size() - 1)) % files.size()]);
 }
 
 /// Saves a file through a temporary name, as an editor does.

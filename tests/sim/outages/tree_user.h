@@ -70,6 +70,7 @@ class TreeUser {
   Result<Void> rename_file();
   Result<Void> rename_directory();
   Result<Void> replace();
+  Result<Void> replace_for_certain();
   Result<Void> save();
   Result<Void> rename(const std::string& from, const std::string& to);
   Result<Void> link();
