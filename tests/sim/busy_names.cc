@@ -251,6 +251,7 @@ class BusyNames {
     for (std::size_t client = 0; client < Cluster::clients; ++client)
       expect(client, "a listing", list, prompt_time);
     outlast_paused_writer();
+    outlast_writer_that_has_succeeded();
     for (const auto& [brick, session] : sessions)
       if (ClientLink* link = ClientLink::of(session)) link->is_read_only = false;
   }
@@ -301,6 +302,21 @@ class BusyNames {
     }
     limit_links(0, std::nullopt);
     writer.join();
+  }
+
+  /// Client 0 pauses before it has reported the outcome of a change, which must stay.
+  void outlast_writer_that_has_succeeded() {
+    const std::string path = new_path();
+    expect(0, "a mknod", [&](Session& app) { return make_file(app, path); });
+    limit_links(0, 0);
+    trace_.add(Trace::fault, "* client 0 is paused after a change");
+    const Work find = [&](Session& app) -> Result<Void> {
+      TRY(const Session::Place place, app.find(path));
+      if (!place.stat) return fail(Errno::noent, "sim", "an acknowledged name is lost");
+      return Void{};
+    };
+    expect(1, "a read-only lookup", find, 10s);
+    limit_links(0, std::nullopt);
   }
 
   void finish_names_for_snapshot() {
