@@ -123,11 +123,15 @@ Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
                                   list_in(directories.at(brick_name(*source)), "names")));
     for (const Brick& brick : set)
       if (&brick != source) files.empty_replicas.push_back(brick);
-    files.warning = fmt::format(
-        "{} is not empty. To make its files part of the volume, run {} before clients write to it",
-        brick_name(*source),
-        sets.size() > 1 ? fmt::format("'gluster volume rebalance {} start'", volume.name)
-                        : "'ls -lAR' on a mount");
+    files.warning = brick_name(*source) + " is not empty. ";
+    files.warning +=
+        volume.bricks.size() == 1
+            ? "Its files become part of the volume"
+            : fmt::format(
+                  "To make its files part of the volume, run 'gluster volume {} {} {}' before "
+                  "clients write to it",
+                  sets.size() > 1 ? "rebalance" : "heal", volume.name,
+                  sets.size() > 1 ? "start" : "full");
   }
   return files;
 }
