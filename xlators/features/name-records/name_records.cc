@@ -38,7 +38,7 @@ struct Request {
 /// A listing of a busy directory ends only if it outlasts the changes that it has met, so the wait
 /// doubles with each rejection. It also doubles with each repetition of the awaited change, because
 /// a client of 0.4.0 aborts that change after any rejection.
-Nanos patience(const Request& request, const Record& awaited) {
+Nanos timeout_for(const Request& request, const Record& awaited) {
   constexpr std::uint64_t doublings_max = 14;
   const bool may_overtake = awaited.change.id < request.change && !awaited.is_being_decided();
   const std::uint64_t doublings =
@@ -209,7 +209,7 @@ Result<std::vector<RecordPtr>> NameRecords::select(const Selector& selects) {
   return effective;
 }
 
-/// Waits while any of the records is in progress, but no longer than patience() allows.
+/// Waits while any of the records is in progress, but no longer than timeout_for() allows.
 /// errors  busy: too many requests of the client are waiting · notconn
 Result<Void> NameRecords::wait_for(const Request& request, const std::vector<RecordPtr>& records) {
   const Nanos began = lane().now();
@@ -219,11 +219,12 @@ Result<Void> NameRecords::wait_for(const Request& request, const std::vector<Rec
   for (MessageWait waiting(request.call.client);;) {
     Nanos end = never;
     for (const RecordPtr& record : records)
-      if (table_.is_in_progress(*record)) end = std::min(end, began + patience(request, *record));
+      if (table_.is_in_progress(*record))
+        end = std::min(end, began + timeout_for(request, *record));
     if (end == never || end <= lane().now()) return Void{};
     if (!waiting.begin() && table_.has_session(request.call.client))
       return in_progress(request, {});
-    // The server ends the deadlines of a lost client's requests, and its session once they are over.
+    // The server ends the deadlines of a lost client's requests, and then waits for them.
     if (request.call.deadline <= lane().now() ||
         table_.changed.wait(std::min(end, lane().now() + check_interval)) == Wake::canceled)
       return raise(Errno::notconn, "the client no longer waits for the request");

@@ -165,8 +165,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   auto session = std::make_unique<Session>();
   session->brick = brick;
   session->client = ClientPtr(new Client(text(dict, "process-uuid")));
-  session->link = &session->client->slots().put(
-      ClientLink::slot, std::make_unique<SessionLink>(connection, *session));
+  SessionLink::attach(connection, *session);
   throttle_.peer_of(*session->client).host = connection.peer().host;
   read_description(dict, *session);
   session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;

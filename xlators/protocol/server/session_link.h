@@ -1,6 +1,9 @@
 // Gives the translators of a brick access to the connection of a session.
 #pragma once
 
+#include <chrono>
+#include <memory>
+
 #include "protocol/brick/client_link.h"
 #include "rpc/connection.h"
 #include "xlators/protocol/server/session.h"
@@ -11,6 +14,12 @@ class SessionLink final : public ClientLink {
  public:
   SessionLink(Connection& connection, Session& session)
       : connection_(connection), session_(session) {}
+
+  /// Gives the session and its client their link.
+  static void attach(Connection& connection, Session& session) {
+    session.link =
+        &session.client->slots().put(slot, std::make_unique<SessionLink>(connection, session));
+  }
 
   Nanos probe() override {
     constexpr Nanos ping_interval = std::chrono::milliseconds(500);

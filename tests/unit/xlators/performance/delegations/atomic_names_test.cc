@@ -368,6 +368,7 @@ TEST_P(AtomicNamesTest, NeitherAReaderNorAnotherChangeAbortsASlowChange) {
     const Loc name = b.name("d/old");
     const Gfid moved = b.stat("d/new").gfid;
     std::vector<Link> links;  // some of them get a higher ID than the rename
+    links.reserve(4);
     for (int i = 0; i < 4; ++i)
       links.push_back(
           {.from = b.at("d/new"), .to = Loc::of(b.mkdir(b.name(fmt::format("e/{}", i))), "link")});
