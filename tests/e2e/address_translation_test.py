@@ -15,7 +15,8 @@ def translated_nodes(box, count):
     hosts = box.scratch / "hosts"
     hosts.write_text("127.0.0.1 localhost\n10.97.0.9 stranger\n"
                      + "".join(f"10.97.0.{node.index} public{node.index}\n" for node in nodes))
-    run(["sysctl", "-qw", "net.ipv4.ip_forward=1", *(f"net.ipv4.conf.{one}.send_redirects=0" for one in ("all", "br0"))])
+    run(["sysctl", "-qw", "net.ipv4.ip_forward=1",
+         *(f"net.ipv4.conf.{one}.send_redirects=0" for one in ("all", "br0"))])
     for node in nodes:
         public = f"10.97.0.{node.index}"
         node.run(["mount", "--bind", hosts, "/etc/hosts"])

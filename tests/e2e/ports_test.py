@@ -124,9 +124,11 @@ def test_ports_survive_a_new_host_name_and_other_processes_follow_them(box):
     nodes[0].gluster("snapshot", "activate", "snap")
 
     def listening():
-        return sorted(int(line.split()[3].rpartition(":")[2]) for line in nodes[0].run(["ss", "-Hltn"]).stdout.splitlines())
+        lines = nodes[0].run(["ss", "-Hltn"]).stdout.splitlines()
+        return sorted(int(line.split()[3].rpartition(":")[2]) for line in lines)
 
-    wait_for("the brick, its snapshot and the snapshot daemon", lambda: listening() == [24007, FIRST, FIRST + 1, FIRST + 2])
+    wait_for("the brick, its snapshot and the snapshot daemon",
+             lambda: listening() == [24007, FIRST, FIRST + 1, FIRST + 2])
 
 
 @for_kinds("single", "replica3", "disperse")
