@@ -26,7 +26,8 @@ Result<Void> write_own_names(const std::string& directory, const std::string& te
 }  // namespace
 
 std::set<std::string> OwnNames::names() const {
-  const Contact contact = pool_.own_contact();
+  // A node has no contact until its pool has been loaded.
+  const Contact contact = pool_.identity() ? pool_.own_contact() : Contact{};
   std::set<std::string> all(contact.hostnames.begin(), contact.hostnames.end());
   const ClusterState& state = cluster_.state();
   for (const auto& [name, record] : state.volumes)
