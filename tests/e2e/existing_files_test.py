@@ -10,7 +10,7 @@ from lib.kinds import create, for_kinds
 from lib.pool import PoolVolume, make_pool
 from lib.pool_faults import health
 from lib.rebalance import wait_until_done
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 from lib.volume import Volume
 
 FILES = [f"{directory}{number}" for directory in ("", "docs/", "docs/old/") for number in range(12)]

@@ -42,6 +42,14 @@ ChildSet awaiting_sync(const Answers<Write>& answers) {
   return children;
 }
 
+void make_atomic(Write& op, std::uint64_t step, std::uint64_t size, ChildSet targets,
+                 ChildSet left_behind) {
+  op.xdata.set_uint(keys::write_step, step);
+  op.xdata.set_uint(keys::write_size, size);
+  op.xdata.set_uint(keys::write_targets, targets.bits());
+  op.xdata.set_uint(keys::left_behind, left_behind.bits());
+}
+
 void add_ranges(Write& op, const std::vector<write_ranges::Range>& ranges) {
   check(ranges.size() <= write_ranges::count_max, "a group has no more writes than a brick takes");
   for (std::size_t i = 1; i < ranges.size(); ++i)
@@ -252,12 +260,7 @@ Result<PrePostReply> StripeIo::send_once(Call& call, HeldLock& held, const FdPtr
   // The previous change may be in doubt, and this write would replace its undo records.
   if (!group_.is_quorum(members)) return group_.raise(Errno::notconn);
   const std::uint64_t step = is_atomic ? held.next_step() : 0;
-  if (is_atomic) {
-    op.xdata.set_uint(keys::write_step, step);
-    op.xdata.set_uint(keys::write_size, size);
-    op.xdata.set_uint(keys::write_targets, members.bits());
-    op.xdata.set_uint(keys::left_behind, (group_.all() - members).bits());
-  }
+  if (is_atomic) make_atomic(op, step, size, members, group_.all() - members);
   Call sender = call;
   if (ranges.size() > 1) {
     add_ranges(op, ranges);

@@ -249,7 +249,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   std::uint64_t connection_count_ = 0;
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "no answer yet";
-  std::string dialed_;  ///< HOST:PORT of the brick or of its glusterd, in the latest attempt.
+  std::string dialed_;        ///< HOST:PORT of the brick or of its glusterd, in the latest attempt.
   Nanos silence_at_loss_{0};  ///< How long the brick had been silent at `lost_at_`.
   /// The latest ones that any brick has reported.
   generation::Generation newest_generation_, overdue_generation_;

@@ -47,6 +47,7 @@ Result<Void> NameRecovery::recover_directory(const InodePtr& directory) {
   }
   TRY(const auto differing, compare_directory(group_, call_, directory, bricks_));
   std::vector<std::string> names;
+  names.reserve(differing.size());
   for (const auto& [name, objects] : differing) names.push_back(name);
   const auto recover = [&](const std::string& name) {
     return recover_name(Loc::of(directory, name));
