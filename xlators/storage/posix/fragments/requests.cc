@@ -141,12 +141,13 @@ Result<Ipc::Reply> Posix::sync_written_fragments() {
     const Result<Fsync::Reply> synced = sync_file(Call{}, fd, false);
     if (synced || is_gone(synced)) continue;
     Target target(*this, inode);
-    TRY_VOID(offload([&]() -> Result<Void> {
+    const auto mark_failed = [&]() -> Result<Void> {
       const std::lock_guard lock(target.object().update);
       TRY_VOID(target.resolve());
       if (!has_unsynced_fragment_writes(*brick_, target.node())) return Void{};
       return mark_fragment_failed(target.node());
-    }));
+    };
+    TRY_VOID(offload(mark_failed));
     TRY_VOID(sync_file(Call{}, fd, false));  // makes the mark durable
   }
   if (!written->empty())

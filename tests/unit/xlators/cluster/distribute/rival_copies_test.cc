@@ -31,11 +31,13 @@ class RivalCopies : public VolumeTest {
   }
   void expect_usable(const std::string& directory, const Names& files) {
     PathClient user = client();
-    for (const std::string& file : files) EXPECT_EQ(user.content(directory + "/" + file), file);
+    for (const std::string& file : files)
+      EXPECT_EQ(user.content(fmt::format("{}/{}", directory, file)), file);
     EXPECT_EQ(user.list(directory), files);
     for (std::size_t brick = 0; brick < bricks.size(); ++brick)
       EXPECT_TRUE(user.unlink(directory + "/" + put_on(brick, user, directory, "probe")));
-    for (const std::string& file : files) EXPECT_TRUE(user.unlink(directory + "/" + file));
+    for (const std::string& file : files)
+      EXPECT_TRUE(user.unlink(fmt::format("{}/{}", directory, file)));
     EXPECT_TRUE(user.rmdir(directory));
     EXPECT_EQ(user.list("p"), Names{});
   }
