@@ -47,6 +47,14 @@ inline Errno record_lost_changes(int directory, RecoveryRecord record) {
   return write_recovery_record(directory, RecoveryRecord::file_name, record, SyncPolicy::none);
 }
 
+/// A failed sync of the file system may concern any file, so it proves no loss of a fragment's
+/// writes. The next process has the fragments compared, and does not count their epochs as lost.
+inline void doubt_unsynced_epochs(WriteEpochs& epochs) {
+  if (epochs.generation == 0) return;
+  epochs.skip_used();
+  epochs.first_known = epochs.first_unsynced = epochs.current;
+}
+
 /// Syncs the brick's file system and records a clean stop, provided that the page cache still has
 /// everything that the process wrote. A later reboot then does not count as a power loss. Blocks.
 inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
@@ -60,10 +68,12 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
   const bool has_identity = record->mount != "-";
   if (has_identity ? record->mount != brick.mount : !brick.was_held_open)
     return StopOutcome::unproven;
-  if (::syncfs(brick.directory) != 0)
+  if (::syncfs(brick.directory) != 0) {
+    doubt_unsynced_epochs(record->epochs);
     return record_lost_changes(brick.directory, *record) == Errno::ok
                ? StopOutcome::sync_failed
                : StopOutcome::failure_not_recorded;
+  }
   // An administrator may have begun to restore or to empty the brick during the sync.
   if (read() != text) return StopOutcome::unproven;
   record->is_stopped = true;
@@ -88,7 +98,9 @@ inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome l
   if (last == StopOutcome::recorded || last == StopOutcome::already_stopped) {
     record->epochs.first_known = std::max<std::uint64_t>(record->epochs.first_known, 1);
     record->checkpoint_s = record->epochs.generation == 0 ? 0 : peer_counts::reverted_checkpoint_s;
-  } else if (last != StopOutcome::failure_not_recorded) {
+  } else if (last == StopOutcome::failure_not_recorded) {
+    doubt_unsynced_epochs(record->epochs);
+  } else {
     return false;
   }
   if (const Errno stored = record_lost_changes(brick.directory, *record); stored != Errno::ok)

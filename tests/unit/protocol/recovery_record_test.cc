@@ -5,6 +5,7 @@
 #include <fstream>
 #include <string>
 
+#include "protocol/disperse/write_state.h"
 #include "protocol/recovery/dead_brick.h"
 #include "protocol/recovery/record.h"
 
@@ -68,6 +69,17 @@ TEST_F(DeadBrickTest, AFailedSyncOutlastsALaterOneThatSucceeds) {
   directory = Descriptor(::open(path.c_str(), O_RDONLY));
   EXPECT_EQ(stop(record(), "first", true), StopOutcome::unproven);
   EXPECT_TRUE(record().has_lost_cache("first"));
+}
+
+TEST_F(DeadBrickTest, AFailedSyncProvesNoLossOfTheLastEpoch) {
+  directory = Descriptor(::open(path.c_str(), O_PATH));
+  const WriteEpochs running{.generation = 7, .current = 5, .first_unsynced = 5};
+  EXPECT_EQ(stop({.mount = "first", .epochs = running}, "first", true), StopOutcome::sync_failed);
+  WriteEpochs next = record().epochs;
+  next.skip_used();
+  next.lose_unsynced();
+  const SyncMark mark{.base = {}, .synced = {}, .stamp = WriteStamp{7, 5}};
+  EXPECT_EQ(write_state(mark, next), WriteState::unknown);
 }
 
 }  // namespace
