@@ -61,8 +61,7 @@ def a_new_volume_takes_in_the_files_of_its_last_brick(box, kind):
         node.gluster("volume", "rebalance", "vol", "start")
         assert wait_until_done(volume, "rebalance", "vol")["failures"] == "0"
     if kind in ("replica3", "2x3"):
-        volume.wait_for_bricks(node.mount(node, "vol"), count)
-        wait_for("the full heal", lambda: node.gluster("volume", "heal", "vol", "full", check=False).returncode == 0)
+        node.gluster("volume", "heal", "vol", "full")
         wait_for("the copies", lambda: all((brick / FILES[-1]).exists() for brick in volume.bricks[-3:]))
         heal(volume)
         for brick in volume.bricks[-3:]:

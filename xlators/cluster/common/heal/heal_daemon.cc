@@ -119,8 +119,12 @@ Result<Void> HealDaemon::verify_bricks(BrickVerification& verification) {
 }
 
 void HealDaemon::crawl_when_asked(std::size_t child) {
+  const Nanos connected_by = group_.lane().now() + std::chrono::seconds(15);
   std::uint64_t seen_wakes = 0;
   while (woken_.wait_until([&] { return full_wakes_ != seen_wakes; }) == Wake::signaled) {
+    // A request can reach a daemon that has just started before it has connected to the bricks.
+    while (group_.up() != group_.all() && group_.lane().now() < connected_by)
+      if (this_fiber::sleep_for(std::chrono::milliseconds(100)) == Wake::canceled) return;
     seen_wakes = full_wakes_;
     if (!may_run(child) || !is_local(child)) continue;
     const Result<std::size_t> crawled = crawl_everything(child);
