@@ -7,6 +7,7 @@
 #include "volfiles/brick_place.h"
 #include "volfiles/generate.h"
 #include "volfiles/graph_builder.h"
+#include "volfiles/has_lead.h"
 
 namespace ashlar {
 namespace {
@@ -161,6 +162,20 @@ class BrickGraph {
       server.set("ashlar.relay-peers", peers);
     server.set("ashlar.place", place_of(volume_, brick_));
     set_replicas(server);
+    if (has_lead(volume_, geometry_)) set_partner(server);
+  }
+
+  // The identity of the pair has no host names, because those can change while the bricks run.
+  void set_partner(VolumeBlock& server) const {
+    std::string pair = volume_.id.text();
+    for (const Brick& brick : own_set()) {
+      pair += fmt::format("+{}:{}", brick.node.text(), brick.path);
+      if (brick.id == brick_.id) continue;
+      server.set("ashlar.partner", brick.host + ':' + brick.path);
+      server.set("ashlar.partner-name", leaf_name(volume_, brick));
+    }
+    server.set("ashlar.pair-id", pair);
+    graph_.copy_if_set(server, "network.ping-timeout", "ashlar.partner-timeout");
   }
 
   // Names the bricks of a set that can gain replicas. A brick without replicas is such a set too.

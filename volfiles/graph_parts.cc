@@ -6,6 +6,7 @@
 #include <map>
 
 #include "volfiles/graph_builder.h"
+#include "volfiles/has_lead.h"
 
 namespace ashlar {
 namespace {
@@ -153,6 +154,7 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
       set_replicate_options(volume, block, groups[i],
                             has_thin_arbiters ? &volume.thin_arbiters.front() : nullptr);
       in_group(block);
+      if (has_lead(volume, geometry)) block.set("ashlar.lead", "on");
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
       if (graph.is_on("features.trash")) block.set("ashlar.trash", "on");
     } else {

@@ -41,6 +41,7 @@ constexpr HealForm heal_forms[] = {
     {"split-brain", "latest-mtime", "*"},
     {"split-brain", "source-brick", "*"},
     {"split-brain", "source-brick", "*", "*"},
+    {"force-lead", "*"},
     {"granular-entry-heal", "enable"},
     {"granular-entry-heal", "disable"},
 };
@@ -54,13 +55,19 @@ bool has_form(Args words, const HealForm& form) {
                                               });
 }
 
-Parsed parse_heal(Session&, Args args) {
+Parsed parse_heal(Session& session, Args args) {
   if (args.empty()) return std::unexpected(Refusal::usage());
   const Args words = args.subspan(1);
   if (std::ranges::none_of(heal_forms, [&](const HealForm& form) { return has_form(words, form); }))
     return std::unexpected(Refusal::usage());
   if (has_form(words, {"progress"}))
     return request(cli_protocol::op::volume_heal_progress, {{"volname", args[0]}});
+  if (has_form(words, {"force-lead", "*"}) &&
+      !session.confirm(fmt::format(
+          "Brick {} will serve its files alone, although it may lack changes that only the other "
+          "brick of its set has. Do you want to continue?",
+          words[1])))
+    return std::unexpected(Refusal::declined());
   const bool is_info = !words.empty() && words[0] == "info";
   Request heal{.op = std::string(is_info ? cli_protocol::op::volume_heal_info
                                          : cli_protocol::op::volume_heal),
@@ -92,6 +99,7 @@ std::string sentence(const HealWords& words) {
   const std::string verb = words.word(0);
   if (verb == "enable") return "Enable heal";
   if (verb == "disable") return "Disable heal";
+  if (verb == "force-lead") return "Giving the lead to brick " + words.word(1);
   if (verb == "granular-entry-heal")
     return fmt::format("{} granular entry heal", words.word(1) == "enable" ? "Enable" : "Disable");
   if (verb == "statistics" && words.word(2) == "replica")

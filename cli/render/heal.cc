@@ -52,6 +52,8 @@ std::string entry_line(const Json& entry, bool only_split_brain) {
   if (state == "split-brain") return path + " - Is in split-brain\n";
   if (entry.contains("unverified"))
     return path + " - Brick may have lost recent changes; not yet compared with its peers\n";
+  if (entry.contains("waiting"))
+    return path + " - Brick waits until its partner declares it current\n";
   if (state == "possibly-healing") return path + " - Possibly undergoing heal\n";
   return path + " \n";
 }
@@ -131,6 +133,9 @@ std::string render_heal_omissions(const Json& data, std::string_view form) {
           "Note: brick {} has too many entries to examine them for a summary. The number is the "
           "size of its heal index, and includes any files in split brain.\n",
           text(brick, "name"));
+    if (brick.contains("remedy"))
+      lines += fmt::format("Note: brick {} serves no files, because it may lack changes. {}.\n",
+                           text(brick, "name"), text(brick, "remedy"));
     if (form == "summary" || wanted <= std::ssize(heals.entries)) continue;
     lines += fmt::format("Note: only {} of the {} entries of brick {} are listed.\n",
                          heals.entries.size(), wanted, text(brick, "name"));

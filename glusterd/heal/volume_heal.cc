@@ -4,7 +4,9 @@
 
 #include "glusterd/heal/heal.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/disperse/accept_fragments.h"
+#include "volfiles/has_lead.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -189,6 +191,8 @@ Outcome<Json> heal_info(Services& services, const HealQuery& query, const std::s
     const Brick& brick = query.volume.bricks[i];
     Json one = facts[i].is_object() ? std::move(facts[i]) : Json::object();
     one.update({{"name", brick_name(brick)}, {"host_uuid", brick.node.text()}});
+    if (flag_in(one, "waits_for_partner"))
+      one["remedy"] = lead::remedy(query.volume.name, brick_name(brick));
     bricks.push_back(std::move(one));
   }
   return Json{{"bricks", std::move(bricks)}};
@@ -278,6 +282,28 @@ Outcome<Json> split_brain(Services& services, const HealQuery& query) {
                                             : 2);
 }
 
+// --- The lead of two replicas -------------------------------------------------------------------
+
+// This changes no configuration, so it works while the pool has no majority.
+Outcome<Json> force_lead(Services& services, const HealQuery& query) {
+  const Volume& volume = query.volume;
+  const Brick* brick = find_brick(volume, query.word(1));
+  if (brick == nullptr || !has_lead(volume, geometry_of(volume, *brick)))
+    return refuse(fmt::format(
+        "{} is not a brick of a replica 2 set of volume {} that has the default quorum; see "
+        "'gluster volume info {}'",
+        query.word(1), volume.name, volume.name));
+  if (volume.status != VolumeStatus::started)
+    return refuse(fmt::format("Volume {} is not started.", volume.name));
+  const Result<Json> answer =
+      services.bricks.ask(volume, {*brick}, msg::brick_operation, {{"action", "force-lead"}})
+          .front();
+  if (answer) return Json::object();
+  return refuse(fmt::format(
+      "brick {} has not taken the lead: {}", brick_name(*brick),
+      answer.error().detail.empty() ? describe(answer.error()) : answer.error().detail));
+}
+
 // --- The commands -------------------------------------------------------------------------------
 
 Outcome<HealQuery> read_query(Services& services, const Fields& fields) {
@@ -304,6 +330,7 @@ Outcome<Json> heal(Services& services, const Fields& fields) {
   if (verb == "statistics") return statistics(services, query);
   if (verb.empty() || verb == "full") return launch(services, query);
   if (verb == "split-brain") return split_brain(services, query);
+  if (verb == "force-lead") return force_lead(services, query);
   return refuse(
       fmt::format("heal {}: unknown form of the heal command", fmt::join(query.words, " ")));
 }

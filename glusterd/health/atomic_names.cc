@@ -5,6 +5,7 @@
 
 #include "glusterd/health/volume_health.h"
 #include "glusterd/state/write_quorum.h"
+#include "volfiles/has_lead.h"
 
 namespace ashlar::glusterd {
 
@@ -14,16 +15,19 @@ std::string why_names_are_not_atomic(const Volume& volume, const std::vector<Poo
   const auto is_on = [&](const char* key) {
     return parse_boolean(effective_value(volume, key)) == true;
   };
-  if (!volume.thin_arbiters.empty()) return "the volume has a thin arbiter";
   if (!is_on("cluster.atomic-names")) return "cluster.atomic-names is off";
   if (is_on("features.trash")) return "features.trash is on";
-  if (2 * write_quorum(volume) <= std::ssize(set))
+  const bool needs_lead = has_lead(volume, geometry_of(volume, set.front()));
+  if (!needs_lead && volume.thin_arbiters.empty() && 2 * write_quorum(volume) <= std::ssize(set))
     return "cluster.quorum-type does not require a majority of the replicas";
   std::string older_client;
   for (const Brick& brick : set) {
     const BrickReport report = find_brick_report(members, volume, brick);
     if (report.state == "online" && !report.keeps_name_records)
       return fmt::format("brick {} runs a release before 0.4.0", brick_name(brick));
+    if (report.state == "online" && needs_lead && !report.lead.is_paired)
+      return fmt::format("brick {} has not met a partner of release 0.5.0 or later",
+                         brick_name(brick));
     if (!report.older_clients.empty()) older_client = report.older_clients.front();
   }
   if (older_client.empty()) return "";

@@ -22,11 +22,12 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Load, requests, bytes, seconds)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickLoad, kinds, clients)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestartFacts, crashes, signal, has_crashed,
                                                 is_restarting, failure)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LeadFacts, is_paired, is_waiting, misses_partner)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(BrickReport, state, size_bytes, free_bytes,
                                                 unusable_bytes, is_out_of_inodes, heal_pending,
                                                 load, restarts, is_unverified,
                                                 clients_without_arbiter, keeps_name_records,
-                                                older_clients)
+                                                older_clients, lead)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WalkFacts, kind, permille, seconds_left)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(TaskReport, kind, is_running, has_failed, files,
                                                 bytes, scanned, failures, time_left_s, percent,
@@ -66,7 +67,8 @@ NodeReport report_of(const NodeFacts& facts) {
         .is_unverified = disk.is_unverified,
         .clients_without_arbiter = brick.clients_without_arbiter,
         .keeps_name_records = brick.keeps_name_records,
-        .older_clients = brick.older_clients};
+        .older_clients = brick.older_clients,
+        .lead = brick.lead};
     if (disk.is_unverified)
       report.volumes[brick.volume].walks.push_back(
           {brick.volume, "verification", disk.compared_permille, disk.comparison_left_s});

@@ -30,6 +30,7 @@ struct BrickReport {
   std::vector<std::string> clients_without_arbiter = {};
   bool keeps_name_records = false;
   std::vector<std::string> older_clients = {};  // they ignore those records
+  LeadFacts lead = {};
 };
 
 struct TaskReport {

@@ -242,6 +242,13 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
         name + " may have changes that are only on bricks whose heal state cannot be read",
         "Start glusterd on the nodes of these bricks; see 'gluster health'");
   }
+  for (const Brick& brick : set)
+    if (has_quorum && !facts.has_heal_info_entries && brick.node != node_.uuid &&
+        find_brick_report(members_, *volume_, brick).lead.is_waiting)
+      add("heal-pending",
+          fmt::format("brick {} of volume {} cannot serve alone yet", brick_name(brick),
+                      volume_->name),
+          heal_remedy());
   if (has_quorum && !facts.deleted_files.empty())
     add("deleted-file-open",
         fmt::format("{} would lose files that are deleted but still open, including {}", name,

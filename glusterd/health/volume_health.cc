@@ -18,6 +18,7 @@
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/state/write_quorum.h"
+#include "protocol/cluster/lead.h"
 #include "volfiles/option_value.h"
 #include "volfiles/redundancy.h"
 #include "volfiles/volume_options.h"
@@ -100,6 +101,7 @@ class VolumeJudge {
   Json judge_set(std::span<const Brick> set, std::size_t number);
   void judge_brick(const Brick& brick, const std::string& state, const RestartFacts& restarts);
   void judge_space(std::span<const Brick> set, std::size_t number);
+  std::int64_t judge_partners(std::span<const Brick> set, std::size_t number);
   void judge_heals();
   void judge_thin_arbiter();
   Json judge_task();
@@ -255,7 +257,8 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   }
   if (!is_started) return {{"redundancy_left", nullptr}, {"bricks", std::move(bricks)}};
   const auto online = static_cast<std::uint64_t>(std::ranges::count(is_online, true));
-  const std::int64_t left = redundancy_of_set(part_of(set), is_online);
+  const std::int64_t by_quorum = redundancy_of_set(part_of(set), is_online);
+  const std::int64_t left = std::min(by_quorum, judge_partners(set, number));
   online_ += online;
   // A former replica keeps the blame for the bricks that have left.
   if (set.size() > 1) heal_files_ += uninspected;
@@ -263,13 +266,54 @@ Json VolumeJudge::judge_set(std::span<const Brick> set, std::size_t number) {
   redundancy_left_ = std::min(redundancy_left_, left);
   add_capacity(set);
   if (left >= 0) judge_space(set, number);
-  if (left < 0)
+  if (by_quorum < 0)
     add(Severity::critical, coded("volume-no-quorum"),
         fmt::format("volume {} {} the files of set {}: {} of its {} bricks are {}online",
                     volume_.name, has_unknown ? "may be unable to serve" : "cannot serve", number,
                     online, set.size(), has_unknown ? "known to be " : ""),
         fmt::format("Bring its bricks back; 'gluster volume status {}' lists them", volume_.name));
   return {{"redundancy_left", left}, {"bricks", std::move(bricks)}};
+}
+
+// Returns the redundancy that the lead leaves to a replica 2 set.
+std::int64_t VolumeJudge::judge_partners(std::span<const Brick> set, std::size_t number) {
+  std::int64_t left = INT64_MAX;
+  if (set.size() != 2) return left;
+  for (const Brick& brick : set) {
+    const Brick& other = &brick == set.data() ? set.back() : set.front();
+    const BrickReport own = find_brick_report(members_, volume_, brick);
+    const BrickReport partner = find_brick_report(members_, volume_, other);
+    if (own.state != "online") continue;
+    const std::string name = brick_name(brick);
+    if (partner.state == "online" && own.lead.misses_partner && &brick == set.data())
+      add(Severity::degraded, coded("partner-unreachable"),
+          fmt::format("brick {} of volume {} has no contact with {}, so both could serve alone",
+                      name, volume_.name, brick_name(other)),
+          "Check the network and the firewall between the two servers; the brick's log has the "
+          "cause",
+          host_of(brick));
+    if (!own.lead.is_waiting) continue;
+    // A partner whose glusterd is down can still be running.
+    const bool is_alone =
+        partner.state != "online" && (partner.state != "unknown" || own.lead.misses_partner);
+    left = std::min<std::int64_t>(left, is_alone ? -1 : 0);
+    if (is_alone)
+      add(Severity::critical, coded("volume-no-quorum"),
+          fmt::format(
+              "volume {} cannot serve the files of set {}: brick {} waits for {}, which may "
+              "have newer data",
+              volume_.name, number, name, brick_name(other)),
+          lead::remedy(volume_.name, name));
+    else if (own.heal_pending + partner.heal_pending == 0)  // otherwise the backlog is reported
+      add(Severity::degraded, coded("brick-waiting"),
+          fmt::format("brick {} of volume {} cannot serve without {} yet", name, volume_.name,
+                      brick_name(other)),
+          fmt::format("Do not stop the other brick. The wait ends when heal has finished and all "
+                      "clients reach both bricks; see 'gluster volume status {} clients'",
+                      volume_.name),
+          host_of(brick));
+  }
+  return left;
 }
 
 // All daemons inspect the same files, so the largest count is taken and not the sum.

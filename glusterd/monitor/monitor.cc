@@ -14,7 +14,9 @@
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/monitor/node_metrics.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/monitoring/traffic_json.h"
+#include "volfiles/has_lead.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -48,6 +50,23 @@ void ask_for_name_records(Services& services, BrickFacts& brick) {
   if (!answer) return;  // a brick of an earlier release does not know the request
   for (const Json& client : list_in(*answer, "older_clients"))
     brick.older_clients.push_back(describe_client(client));
+}
+
+/// Suspends.
+void ask_for_lead(Services& services, BrickFacts& brick) {
+  constexpr std::uint64_t silence_s_max = 10;
+  const VolumeRecord* record = services.cluster.state().find(brick.volume);
+  const Brick* found = record == nullptr ? nullptr : find_brick(record->volume, brick.name);
+  if (found == nullptr || !has_lead(record->volume, geometry_of(record->volume, *found))) return;
+  const Result<Json> answer =
+      ask_brick(services, brick, msg::brick_status, {{"what", "lead"}}, disk_timeout);
+  brick.is_responsive = answer || answer.error() != Errno::timedout;
+  if (!answer) return;  // a brick of an earlier release does not know the request
+  const auto number = [&](KeyName key) { return number_in(*answer, std::string(key.text)); };
+  brick.lead = {.is_paired = number(lead::is_paired) != 0,
+                .is_waiting = number(lead::is_waiting) != 0,
+                .misses_partner =
+                    number(lead::silence) > silence_s_max && number(lead::has_older_partner) == 0};
 }
 
 }  // namespace
@@ -236,6 +255,7 @@ void Monitor::ask_for_traffic(NodeFacts& facts) {
       brick.traffic = *std::move(traffic);
     if (brick.is_responsive) ask_for_arbiter_links(services_, brick);
     if (brick.is_responsive) ask_for_name_records(services_, brick);
+    if (brick.is_responsive) ask_for_lead(services_, brick);
     return Void{};
   });
 }

@@ -14,6 +14,13 @@
 namespace ashlar::glusterd {
 
 /// A brick of this node whose volume is started.
+/// The state of a brick of a replica 2 set; see protocol/cluster/lead.h. The member names are JSON
+/// field names in the protocol between nodes.
+struct LeadFacts {
+  bool is_paired = false, is_waiting = false;
+  bool misses_partner = false;  // it has not heard from the other brick for a while
+};
+
 struct BrickFacts {
   std::string volume;
   std::string name;  // "HOST:/path"
@@ -28,6 +35,7 @@ struct BrickFacts {
   std::vector<std::string> clients_without_arbiter = {};  // they do not reach the thin arbiter
   bool keeps_name_records = false;
   std::vector<std::string> older_clients = {};  // they ignore those records
+  LeadFacts lead = {};
 };
 
 struct VolumeFacts {

@@ -42,6 +42,8 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"brick-directory", "bricks", "directories of bricks are missing or wrong", of_volume, true},
     {"disk-hung", "bricks", "disks do not answer", of_volume, true},
     {"brick-lagging", "bricks", "clients have left bricks behind", of_volume, true},
+    {"brick-waiting", "bricks", "bricks cannot serve without their partners", of_volume, true},
+    {"partner-unreachable", "bricks", "the two bricks of sets cannot reach each other", of_volume, true},
     {"thin-arbiter", "bricks", "thin arbiters cannot cover the failure of every brick", of_volume, true},
     {"volume-unsupported", "bricks", "this release cannot serve some volumes", of_volume},
     {"volume-full", "space", "sets of bricks refuse writes because they are full", of_volume},

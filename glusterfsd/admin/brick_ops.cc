@@ -21,6 +21,7 @@
 #include "glusterfsd/admin/snapshot_ops.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/georep.h"
 #include "protocol/journal.h"
 #include "protocol/json/bytes.h"
@@ -121,6 +122,8 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
          return ipc_as_json(brick_xlator(graph), {.op = journal::status_ipc});
        }},
       {msg::brick_status, "qos", brick_qos_counters},
+      {msg::brick_status, "lead",
+       [](Graph& graph, const Json&) { return ipc_as_json(graph.top(), {.op = lead::state_ipc}); }},
       {msg::brick_status, "client-list",
        [](Graph& graph, const Json& question) {
          return question.contains("check") ? checked_client_list(graph)
@@ -152,6 +155,8 @@ std::vector<RequestHandler> request_handlers(const BrickOps::Process& process,
       {msg::brick_operation, "blame", answer_blame},
       {msg::brick_operation, "checkpoint", answer_checkpoint},
       {msg::brick_operation, "clear-locks", answer_clear_locks},
+      {msg::brick_operation, "force-lead",
+       [](Graph& graph, const Json&) { return ipc_as_json(graph.top(), {.op = lead::force_ipc}); }},
       {msg::brick_operation, "quota", answer_quota_question},
       {msg::brick_operation, "salvage", answer_salvage},
       {msg::brick_operation, "snapshot", answer_snapshot_question},

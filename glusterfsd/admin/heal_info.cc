@@ -14,6 +14,7 @@
 
 #include "glusterfsd/admin/heal_index.h"
 #include "protocol/cluster/heal_stamp.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
 #include "protocol/recovery_keys.h"
@@ -34,6 +35,7 @@ constexpr std::int64_t summarized_entries_max = 100'000;
 struct BrickIndex {
   std::vector<Gfid> gfids;  // sorted
   bool is_unverified = false;
+  bool is_waiting = false;        // for its partner in a replica 2 set
   std::int64_t uninspected = 0;   // if it is not 0, the index has not been read
   std::string stamp = {};         // the heal stamp, from before any index of the set was read
   std::string root_version = {};  // of a dispersed set
@@ -50,6 +52,15 @@ Result<std::string> read_heal_stamp(Graph& graph, Xlator& leaf) {
   return std::unexpected(dict.error());
 }
 
+/// A brick of GlusterFS or of an earlier release does not know the request, and never waits.
+Result<bool> waits_for_partner(Xlator& leaf) {
+  Call call = heal_tool_call();
+  Ipc ask{.op = lead::state_ipc};
+  const Result<Ipc::Reply> state = leaf.fop(call, ask);
+  if (!state && state.error() == Errno::notconn) return std::unexpected(state.error());
+  return state && state->xdata.contains(lead::is_waiting);
+}
+
 Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
   constexpr std::uint64_t version_bytes = 16;
   Call call = heal_tool_call();
@@ -62,9 +73,11 @@ Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
       get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
   if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
     return std::unexpected(unverified.error());
+  TRY(const bool is_waiting, waits_for_partner(leaf));
   return BrickIndex{
       .gfids = {},
       .is_unverified = unverified.has_value(),
+      .is_waiting = is_waiting,
       .stamp = std::move(stamp),
       .root_version = std::string(root.xdata.get_bytes(disperse_keys::version).value_or(""))};
 }
@@ -199,6 +212,30 @@ Json brick_report(Graph& graph, Xlator& leaf, const BrickIndex& index, const Hea
   return report;
 }
 
+/// The root directory stands for whatever a waiting brick may lack, unless its partner's entries
+/// show that already. Scripts that wait for an empty list then wait until both bricks are current.
+void add_waiting_bricks(const std::vector<Result<BrickIndex>>& indices, std::string_view listed,
+                        Json& bricks) {
+  const bool are_all_up =
+      std::ranges::all_of(indices, [](const auto& index) { return index.has_value(); });
+  const bool has_heals = std::ranges::any_of(bricks, [](const Json& brick) {
+    const Json counts = brick.value("counts", Json::object());
+    return counts.contains("heal") || counts.contains("possibly-healing");
+  });
+  for (std::size_t i = 0; i < indices.size(); ++i) {
+    if (!indices[i] || !indices[i]->is_waiting || (are_all_up && has_heals)) continue;
+    Json& brick = bricks[i];
+    if (!are_all_up) brick["waits_for_partner"] = true;
+    Json& entries = brick["entries"];
+    const auto is_root = [](const Json& entry) { return entry["path"] == "/"; };
+    if (indices[i]->is_unverified || std::ranges::any_of(entries, is_root)) continue;
+    brick["counts"]["heal"] = brick["counts"].value("heal", 0) + 1;
+    if (listed != "all") continue;
+    entries.push_back(
+        {{"gfid", Gfid::root().text()}, {"path", "/"}, {"state", "heal"}, {"waiting", true}});
+  }
+}
+
 }  // namespace
 
 Json brick_status_json(const Error& error) {
@@ -226,6 +263,7 @@ Result<Json> heal_info(Graph& graph, std::string_view listed) {
       bricks.push_back(index ? brick_report(graph, leaf, *index, states, listed, room)
                              : brick_status_json(index.error()));
     }
+    add_waiting_bricks(indices[g], listed, bricks);
     answer["groups"].push_back(std::move(bricks));
   }
   return answer;

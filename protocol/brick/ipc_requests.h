@@ -15,6 +15,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/late_clients.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
@@ -26,6 +27,7 @@
 #include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/names/open_records.h"
 #include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/peer_counts.h"
@@ -92,6 +94,11 @@ inline constexpr auto table = [] {
       {lag::leave_ipc, "leave brick", own_process},
       {lag::return_ipc, "return to brick", own_process},
       {late_clients::query_ipc, "query late clients", trusted_client},
+      // A client that may only read needs a brick alone too. The lead changes no file.
+      {lead::hold_ipc, "hold lead", any_client},
+      {lead::release_ipc, "release lead", any_client},
+      {lead::state_ipc, "query lead", any_client},
+      {lead::force_ipc, "force lead", own_process},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", writing_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},
@@ -103,6 +110,7 @@ inline constexpr auto table = [] {
       {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
       {name_votes::progress_ipc, "list pending changes", any_client},
+      {name_votes::open_records_ipc, "list open records", any_client},
       {name_votes::older_clients_ipc, "list older clients", own_process},
       {peer_counts::query_ipc, "query peer counts", any_client},
       {peer_counts::update_ipc, "update peer counts", writing_client},

@@ -155,7 +155,7 @@ class BrickCheck:
                 self._bad(entry.path, "unknown in .glusterfs")
         for entry in os.scandir(self.private / "unlink"):
             if entry.name not in ("journal-closed", "recent-complete", "quota-count", "name-records.0",
-                                  "name-records.1", "undo-slots", "recent-complete-2"):
+                                  "name-records.1", "undo-slots", "recent-complete-2", "ashlar-lead"):
                 self._bad(entry.path, "an unlinked file is still held")
         for entry in os.scandir(self.private / "landfill"):
             self._bad(entry.path, "left in the landfill")

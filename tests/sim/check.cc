@@ -10,6 +10,7 @@
 #include "core/files.h"
 #include "core/reached.h"
 #include "protocol/recycle.h"
+#include "protocol/cluster/lead.h"
 #include "tests/sim/copies.h"
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/distribute/layout/layout.h"
@@ -307,10 +308,22 @@ void check_left(Cluster& cluster, std::size_t group,
       cluster.trace().wrong("{} is lost with group {}, which leaves", path, group);
 }
 
+static bool is_waiting(Cluster& cluster, std::size_t brick) {
+  bool waits = false;
+  cluster.with_running_brick(brick, [&](Graph& graph) {
+    Call call;
+    Ipc ask{.op = lead::state_ipc};
+    const Result<Ipc::Reply> state = graph.top().fop(call, ask);
+    waits = !state || state->xdata.contains(lead::is_waiting) || !state->xdata.contains(lead::is_paired);
+  });
+  return waits;
+}
+
 bool is_heal_due(Cluster& cluster) {
   for (const std::size_t brick : cluster.volume().bricks()) {
     if (!index_of(cluster.path(brick)).empty()) return true;
     if (cluster.shape().has_redundancy() && cluster.is_unverified(brick)) return true;
+    if (cluster.shape().has_lead() && is_waiting(cluster, brick)) return true;
   }
   return cluster.thin_arbiter() && cluster.thin_arbiter()->has_stale_brick();
 }

@@ -12,6 +12,14 @@ namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+std::string link_to_partner(std::size_t brick) {
+  return Cluster::host(brick ^ 1U) + "@" + Cluster::host(brick);
+}
+
+}  // namespace
+
 Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection& selection,
                  Trace& trace, XlatorLoader& loader)
     : network(lane, streams.network),
@@ -165,6 +173,9 @@ void Cluster::disconnect(std::size_t brick) {
   static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
   network.refuse(host(brick), true);
   network.cut(host(brick));
+  if (!shape().has_lead()) return;
+  network.refuse(link_to_partner(brick), true);
+  network.cut(link_to_partner(brick));
 }
 
 void Cluster::halt_brick(std::size_t brick) {
@@ -186,6 +197,7 @@ void Cluster::stop_graph(std::size_t brick) {
   if (shape().has_quota) std::filesystem::remove(path(brick) + "/.glusterfs/quota");
   if (one.file_system) one.file_system->is_brick_killed = false;
   network.refuse(host(brick), false);
+  network.refuse(link_to_partner(brick), false);
 }
 
 void Cluster::kill_brick(std::size_t brick) {

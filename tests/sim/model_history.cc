@@ -58,8 +58,9 @@ class ModelHistory {
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });
     if (shape_.has_delegations() && !shape_.has_disk_faults() && draw(6) == 0) outlast_leases();
     const bool may_work_apart =
-        (shape_.has_delegations() && shape_.replica > 2) || shape_.has_thin_arbiter;
+        (shape_.has_delegations() && shape_.replica > 2) || shape_.has_vote();
     if (may_work_apart && !shape_.has_disk_faults() && draw(3) == 0) work_apart();
+    if (shape_.has_vote() && !shape_.has_disk_faults() && draw(3) == 0) boot_in_any_order();
     if (shape_.has_delegations() && shape_.has_disk_faults() && shape_.replica > 2 && draw(2) == 0)
       work_unverified();
     VolumeChecker checker(cluster_);
@@ -179,6 +180,38 @@ class ModelHistory {
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 
+  /// The two servers are shut down one after the other, with changes in between. If the one that
+  /// has those boots first, it must serve at once. The other one must not serve old data.
+  void boot_in_any_order() {
+    if (!settle(cluster_)) return;
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::size_t outdated = draw(2), first = draw(2);
+    const auto on_server = [this](std::size_t server, void (Cluster::*action)(std::size_t)) {
+      for (const std::size_t group : cluster_.volume().groups())
+        (cluster_.*action)(group * 2 + server);
+    };
+    trace_.add(Trace::fault, "* server {} is shut down", outdated);
+    on_server(outdated, &Cluster::stop_brick);
+    work(few_bursts);
+    close_files();
+    trace_.add(Trace::fault, "* the other server is shut down, and server {} boots", first);
+    on_server(1 - outdated, &Cluster::stop_brick);
+    on_server(first, &Cluster::start_brick);
+    this_fiber::sleep_for(10s);
+    if (first == outdated) {
+      reached("the outdated server boots first");
+      work(few_bursts);
+    } else {
+      reached("the current server boots first");
+      in_calm([this] { work(few_bursts); });
+    }
+    trace_.add(Trace::fault, "* server {} boots", 1 - first);
+    on_server(1 - first, &Cluster::start_brick);
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+  }
+
   /// One brick of each group loses power, and stays unverified because the daemon cannot reach it.
   void work_unverified() {
     ++cluster_.fault_phases;
@@ -256,7 +289,7 @@ class ModelHistory {
     if (!shape_.spares_any_brick() || draw(2) > 0) return;
     close_files();
     if (!settle(cluster_)) return;
-    if (draw(2) == 0) return draw(4) == 0 ? stall_together() : lag_for_long();
+    if (draw(2) == 0) return draw(4) == 0 || shape_.has_lead() ? stall_together() : lag_for_long();
     const std::vector<std::size_t> away = kill_one_of_each_group();
     this_fiber::sleep_for(5s);
     reached("applications work while a brick stays down");

@@ -54,6 +54,7 @@ struct Shape {
   bool has_bitrot = false;
   bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
   bool is_classic = false;   ///< cluster.atomic-names is off.
+  bool needs_first_brick = false;    ///< Two replicas have cluster.quorum-type auto.
   bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.
@@ -95,8 +96,11 @@ struct Shape {
   bool has_disk_faults() const { return guarantee != Guarantee::crashes; }
   bool has_redundancy() const { return replica > 1 && !is_striped; }
   /// Applications can go on whichever brick of a group is lost.
-  bool spares_any_brick() const { return replica > 2 || has_thin_arbiter; }
-  bool has_atomic_names() const { return has_redundancy() && !has_thin_arbiter && !is_classic; }
+  bool spares_any_brick() const { return has_redundancy() && !needs_first_brick; }
+  /// One of two replicas serves alone if it has the vote of a thin arbiter, or the lead.
+  bool has_vote() const { return replica == 2 && spares_any_brick(); }
+  bool has_lead() const { return has_vote() && !has_thin_arbiter; }
+  bool has_atomic_names() const { return has_redundancy() && !is_classic; }
   /// Whether a quorum of each set keeps its records of changed names.
   bool keeps_name_records() const {
     return has_atomic_names() && guarantee != Guarantee::durability;

@@ -72,8 +72,7 @@ void Volume::set_features() {
   // The size of a simulated disk is not that of the real directory.
   options["storage.health-check-interval"] = options["storage.reserve"] = "0";
   options["cluster.min-free-disk"] = "0";
-  // Without a quorum, two replicas end in split brain, which the model does not cover.
-  if (shape_.replica == 2) options["cluster.quorum-type"] = "auto";
+  if (shape_.needs_first_brick) options["cluster.quorum-type"] = "auto";
   options["cluster.stripe-block-size"] = std::to_string(chunk_bytes);
   options["performance.delegations"] = shape_.has_write_delegations  ? "write"
                                        : shape_.has_read_delegations ? "read"

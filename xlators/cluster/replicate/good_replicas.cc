@@ -106,13 +106,14 @@ ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
           .is_bad = reply.xdata.contains(keys::bad_inode),
           .loss = lost_writes::loss_in(reply.xdata),
           .unverified_since = recovery_keys::unverified_in(reply.xdata),
-          .down = group_.all() - group_.up()};
+          .down = group_.all() - group_.up() - group_.lead().given_up()};
 }
 
 ReplicaState GoodReplicas::read(const Answers<Lookup>& answers, std::size_t child) const {
   ReplicaState replica = read(**answers[child]);
-  replica.down |=
-      (group_.all() - succeeded(answers) - failed(answers)) | failed_with(answers, Errno::notconn);
+  replica.down |= ((group_.all() - succeeded(answers) - failed(answers)) |
+                   failed_with(answers, Errno::notconn)) -
+                  group_.lead().given_up();
   return replica;
 }
 

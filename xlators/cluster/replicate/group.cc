@@ -62,13 +62,18 @@ Result<Void> Group::configure(const Options& options, Xlator* link) {
   if (!id_file.empty() && !thin_arbiter_)
     thin_arbiter_ =
         std::make_unique<ThinArbiter>(*this, *link, id_file, names_, options.is_heal_daemon);
-  examines_answers_ = thin_arbiter_ != nullptr;
+  const bool has_lead =
+      options.has_lead && size() == 2 && !thin_arbiter_ && options.quorum_type.empty();
+  lead_.configure(has_lead, options.is_heal_daemon);
+  voter_ = has_lead ? static_cast<Voter*>(&lead_) : thin_arbiter_.get();
+  examines_answers_ = voter_ != nullptr;
+  if (has_lead) quorum_ = Quorum::with_lead([this] { return lead_.vote(); });
   if (thin_arbiter_) quorum_ = Quorum::arbitrated([this] { return thin_arbiter_->vote(); });
   return Void{};
 }
 
 bool Group::seek_quorum(ChildSet children) {
-  if (thin_arbiter_ && children.size() == 1) thin_arbiter_->request_vote(children.front());
+  if (voter_ != nullptr && children.size() == 1) voter_->request_vote(children.front());
   return quorum_.is_met(children);
 }
 
@@ -79,16 +84,16 @@ bool Group::is_sole_holder(ChildSet children, Inode& object) const {
 
 bool Group::may_get_quorum(ChildSet children) const {
   return quorum_.is_met(children) ||
-         (thin_arbiter_ && children.size() == 1 && thin_arbiter_->may_vote_for(children.front()));
+         (voter_ != nullptr && children.size() == 1 && voter_->may_vote_for(children.front()));
 }
 
 /// Gives the caller the vote that it needs to judge the answers. If one child lacks an object, the
 /// other may be stale, or a change may be under way; that is no reason to record either as stale.
 void Group::examine_answers(ChildSet working, ChildSet unusable, ChildSet lacking) {
   if (working.size() == 1 && unusable.size() == 1)
-    thin_arbiter_->request_vote(working.front());
+    voter_->request_vote(working.front());
   else if (lacking.size() == 1)
-    thin_arbiter_->inquire();
+    voter_->inquire();
 }
 
 MissedChanges* Group::missed_changes(Inode& inode) const {

@@ -7,6 +7,7 @@
 
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/replicate/changelog.h"
+#include "xlators/cluster/replicate/lead_hold.h"
 #include "xlators/cluster/replicate/options.h"
 #include "xlators/cluster/replicate/quorum.h"
 #include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
@@ -24,8 +25,12 @@ class Group : public ChildGroup {
 
   /// Null if the set has none.
   ThinArbiter* thin_arbiter() const { return thin_arbiter_.get(); }
-  /// As Quorum::is_met(), but first requests the vote of a thin arbiter if that is needed. Call it
-  /// before and after the other child is blamed. Suspends only with a thin arbiter.
+  LeadHold& lead() { return lead_; }
+  const LeadHold& lead() const { return lead_; }
+  /// The thin arbiter or the lead; null if the set has neither.
+  Voter* voter() const { return voter_; }
+  /// As Quorum::is_met(), but first requests the vote if that is needed. Call it before and after
+  /// the other child is blamed. Suspends only with a voter.
   bool seek_quorum(ChildSet children);
   /// As above, for a request that concerns only this object. See InodeState::sole_holder.
   bool seek_quorum(ChildSet children, Inode& object) {
@@ -80,6 +85,8 @@ class Group : public ChildGroup {
   Quorum quorum_;
   CounterNames names_;
   std::unique_ptr<ThinArbiter> thin_arbiter_;
+  LeadHold lead_{*this, names_};
+  Voter* voter_ = nullptr;
 };
 
 }  // namespace ashlar::replicate

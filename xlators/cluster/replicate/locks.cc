@@ -21,11 +21,11 @@ SetLocks::Rules Replicate::posix_lock_rules() {
     return group_.is_sole_holder(children, file) || group_.is_enough_to_lock(children);
   };
   const auto is_quorum = [this](ChildSet children, Inode& file) {
-    if (!group_.thin_arbiter()) return group_.quorum().is_met(children);
+    if (!group_.quorum().is_arbitrated()) return group_.quorum().is_met(children);
     return children == group_.all() || group_.is_sole_holder(children, file);
   };
   const auto term = [this] {
-    return group_.thin_arbiter() ? std::optional(group_.thin_arbiter()->term()) : std::nullopt;
+    return group_.quorum().is_arbitrated() ? std::optional(group_.voter()->term()) : std::nullopt;
   };
   return {.is_enough = is_enough,
           .is_quorum = is_quorum,

@@ -9,7 +9,7 @@ replicate_sources = files(
   'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
   'heal/events.cc',
   'transaction/copy_range.cc',
-  'recheck.cc',
+  'recheck.cc', 'lead_hold.cc',
   'heal/settle.cc', 'heal/name_recovery.cc',
   'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/thin_arbiter.cc',
 )

@@ -42,6 +42,7 @@ struct Options {
   bool consistent_io = false;
   std::uint32_t arbiter_count = 0;
   std::string thin_arbiter;
+  bool has_lead = false;
   std::uint32_t heal_threads = 4;
   std::uint32_t heal_queue_length = 1024;
   bool heals_at_once = true;
@@ -134,6 +135,8 @@ struct Options {
       key("arbiter-count", &Options::arbiter_count, "1: the third brick has no data").range(0, 1),
       key("thin-arbiter", &Options::thin_arbiter,
           "HOST:PATH of the thin arbiter, to which the third subvolume leads"),
+      key("ashlar.lead", &Options::has_lead,
+          "Without a quorum-type, use one of two bricks alone only while it has the lead"),
       key("shd-max-threads", &Options::heal_threads, "Heals of a brick that run at a time")
           .range(1, 64),
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")

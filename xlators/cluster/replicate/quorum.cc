@@ -1,4 +1,4 @@
-// Implements the quorum types none, auto and fixed, and the quorum with a thin arbiter.
+// Implements the quorum types none, auto and fixed, and the quorums with a vote.
 #include "xlators/cluster/replicate/quorum.h"
 
 #include <fmt/format.h>
@@ -27,8 +27,14 @@ Quorum Quorum::arbitrated(std::function<Vote()> vote) {
   return quorum;
 }
 
+Quorum Quorum::with_lead(std::function<Vote()> vote) {
+  Quorum quorum(Type::lead, 0, 2);
+  quorum.vote_ = std::move(vote);
+  return quorum;
+}
+
 bool Quorum::may_be_met(ChildSet children) const {
-  if (is_met(children)) return true;
+  if (type_ == Type::lead || is_met(children)) return true;
   return is_arbitrated() && !children.empty() && vote_().leader.empty() && !vote_().is_clean;
 }
 
@@ -43,6 +49,9 @@ bool Quorum::is_met(ChildSet children) const {
       return true;
     case Type::fixed:
       return children.size() >= count_;
+    case Type::lead:
+      if (vote_().is_unpaired) return true;
+      [[fallthrough]];
     case Type::arbitrated:
       return children.size() == 2 || (!children.empty() && children == vote_().leader);
     case Type::automatic:

@@ -1,6 +1,7 @@
 // Client-side quorum of a replica set.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string_view>
 
@@ -11,10 +12,27 @@ namespace ashlar::replicate {
 
 using namespace cluster;
 
-/// What a process currently knows of a thin arbiter's record.
+/// What a process currently knows of a thin arbiter's record, or of the lead of two replicas.
 struct Vote {
-  ChildSet leader;        ///< The child that is a quorum by itself, or none.
-  bool is_clean = false;  ///< The record has just been found to name no child as stale.
+  ChildSet leader;           ///< The child that is a quorum by itself, or none.
+  bool is_clean = false;     ///< The record has just been found to name no child as stale.
+  bool is_unpaired = false;  ///< A brick serves alone without a lead, as with the type none.
+};
+
+/// Gives one of two children the vote, which makes it a quorum by itself.
+class Voter {
+ public:
+  virtual ~Voter() = default;
+  virtual Vote vote() const = 0;
+  /// Changes when the other child may have had the vote.
+  virtual std::uint64_t term() const = 0;
+  /// Whether request_vote() can be expected to succeed.
+  virtual bool may_vote_for(std::size_t child) const = 0;
+  /// vote() shows the outcome. Suspends unless the child has the vote.
+  virtual void request_vote(std::size_t child) = 0;
+  /// Makes vote() show an existing vote. Unless `must_be_fresh`, it asks only once a second.
+  /// Suspends unless a vote is known.
+  virtual void inquire(bool must_be_fresh = false) = 0;
 };
 
 /// Decides whether enough children take part in an operation. See docs/internals/replication.md.
@@ -26,8 +44,14 @@ class Quorum {
 
   /// For two children and a thin arbiter. A quorum is both, or the one that has the vote.
   static Quorum arbitrated(std::function<Vote()> vote);
+  /// The same with the lead of a brick as the vote. Both bricks can lead if they lose contact, so
+  /// heal never takes the lead as proof that the other brick has acknowledged nothing.
+  static Quorum with_lead(std::function<Vote()> vote);
 
-  bool is_arbitrated() const { return type_ == Type::arbitrated; }
+  /// Whether one child needs a vote to be a quorum.
+  bool is_arbitrated() const {
+    return type_ == Type::arbitrated || (type_ == Type::lead && !vote_().is_unpaired);
+  }
   /// auto: more than half, or half with the first child. fixed: the count.
   bool is_met(ChildSet children) const;
   /// Whether they would be a quorum of the type auto.
@@ -50,12 +74,12 @@ class Quorum {
   /// The number of accusers that rules out a replica as a source of entries, see find_direction().
   std::size_t majority() const;
   std::string_view type_name() const {
-    if (is_arbitrated()) return "thin-arbiter";
-    return type_ == Type::none ? "none" : type_ == Type::fixed ? "fixed" : "auto";
+    if (type_ == Type::arbitrated) return "thin-arbiter";
+    return type_ == Type::automatic ? "auto" : type_ == Type::fixed ? "fixed" : "none";
   }
 
  private:
-  enum class Type { none, automatic, fixed, arbitrated };
+  enum class Type { none, automatic, fixed, arbitrated, lead };
   Quorum(Type type, std::size_t count, std::size_t children)
       : type_(type), count_(count), children_(children) {}
   ChildSet others(ChildSet children) const { return ChildSet::first_of(children_) - children; }

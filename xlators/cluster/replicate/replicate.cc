@@ -59,11 +59,12 @@ Result<Void> Replicate::init() {
                                           ? children().back()
                                           : graph().find(thin_arbiter_link::name_for(name()))));
   if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->start(nursery_);
+  group_.lead().start(nursery_, [this] { return posix_locks_.holders(); });
   hedges_.set_enabled(options_.hedges_reads);
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
   replicas_.on_pending_heal = [this](std::size_t child) { clean_.remove(child); };
-  name_agreement_.set_recording(options_.records_names() && group_.quorum().needs_majority());
+  name_agreement_.set_recording(options_.records_names() && have_quorums_a_brick_in_common());
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
@@ -93,7 +94,7 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
     return raise(Errno::inval, "option thin-arbiter of a running replica set cannot change");
   TRY_VOID(group_.configure(fresh, nullptr));
   options_ = fresh;
-  name_agreement_.set_recording(options_.records_names() && group_.quorum().needs_majority());
+  name_agreement_.set_recording(options_.records_names() && have_quorums_a_brick_in_common());
   daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
   return Void{};
@@ -128,6 +129,7 @@ void Replicate::notify(Xlator& from, const Event& event) {
 
 void Replicate::child_changed(std::size_t child, bool is_up) {
   if (is_up && group_.thin_arbiter() != nullptr) group_.thin_arbiter()->child_connected(child);
+  group_.lead().child_changed();
   clean_.remove(child);
   group_.connected_at[child] = lane().now();
   lagging_.child_changed(child);
@@ -151,6 +153,17 @@ bool Replicate::needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) 
         return readable.of(type).empty() &&
                !(lagging - group_.arbiters() - accused(witnesses_of(seen), type)).empty();
       });
+}
+
+/// Without a vote, a ballot needs a majority, whatever the volume's quorum is now.
+NameAgreement::Rules Replicate::name_rules() {
+  const auto is_quorum = [this](ChildSet children) {
+    if (group_.voter() == nullptr) return group_.quorum().is_majority(children);
+    return !children.empty() && group_.quorum().is_met(children);
+  };
+  return {.is_quorum = is_quorum,
+          .blame_others = std::bind_front(&Replicate::blame_for_name_change, this),
+          .seek_vote = [this](ChildSet children) { group_.seek_quorum(children); }};
 }
 
 /// For choose-local. cost  1 round trip
@@ -200,6 +213,7 @@ void Replicate::dump(StateDump& out) const {
     out.value("thin_arbiter_up", arbiter->is_up() ? 1 : 0);
     for (const std::size_t child : arbiter->last_stale()) out.value("thin_arbiter_stale", child);
   }
+  for (const std::size_t child : group_.lead().vote().leader) out.value("leader", child);
   out.value("quorum_met", group_.may_get_quorum(group_.up()) ? 1 : 0);
 }
 

@@ -255,6 +255,10 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
 
   // replicate.cc
   void child_changed(std::size_t child, bool is_up);
+  NameAgreement::Rules name_rules();
+  bool have_quorums_a_brick_in_common() const {
+    return group_.voter() != nullptr || group_.quorum().needs_majority();
+  }
   void find_out_if_local(std::size_t child);
   bool needs_lagging(const Answers<Lookup>& answers, ChildSet lagging) const;
 
@@ -263,11 +267,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   GoodReplicas replicas_;
   EagerLocks locks_;
   WriteSender writes_{group_};
-  NameAgreement name_agreement_{
-      group_,
-      nursery_,
-      {.is_quorum = [this](ChildSet children) { return group_.quorum().is_majority(children); },
-       .blame_others = std::bind_front(&Replicate::blame_for_name_change, this)}};
+  NameAgreement name_agreement_{group_, nursery_, name_rules()};
   Engine engine_;
   Healer healer_;
   HealDaemon daemon_;
@@ -292,7 +292,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
        .request = [this](Dict& xdata) { replicas_.request(xdata); },
        .needs_lagging = std::bind_front(&Replicate::needs_lagging, this),
        .lock_holders = [this] { return posix_locks_.holders(); },
-       .has_tie_breaker = [this] { return group_.quorum().is_arbitrated(); },
+       .has_tie_breaker = [this] { return group_.thin_arbiter() != nullptr; },
        .refresh =
            [this] {
              if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->inquire();

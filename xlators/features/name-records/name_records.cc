@@ -11,6 +11,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
+#include "protocol/names/open_records.h"
 #include "xlators/features/name-records/record_table.h"
 #include "xlators/features/name-records/snapshot_hold.h"
 
@@ -115,6 +116,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Ipc>) {
       if (op.op == older_clients_ipc) return list_older_clients();
+      if (op.op == open_records_ipc) return list_open_records();
       if (op.op == capture::control_ipc) return Ipc::Reply{.xdata = snapshot_.answer(op.xdata)};
     }
     if (!call.client) return next(call, op);
@@ -141,6 +143,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   enum class Access : std::uint8_t { to_object, to_names };
 
   Ipc::Reply list_older_clients() const;
+  Ipc::Reply list_open_records();
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Selector& selects);
   Result<Void> wait_for(const Request& request, const std::vector<RecordPtr>& records);
@@ -182,6 +185,15 @@ Ipc::Reply NameRecords::list_older_clients() const {
     if (ids.size() < clients_max && !table_.has_session(client)) ids.emplace_back(client->uid());
   Ipc::Reply reply;
   reply.xdata.set_bytes(message_key, encode(ids));
+  return reply;
+}
+
+Ipc::Reply NameRecords::list_open_records() {
+  OpenRecords open{.has_promise = table_.has_promise(), .pending = {}};
+  std::ranges::copy(table_.pending() | std::views::keys, std::back_inserter(open.pending));
+  if (!table_.without_owner().empty()) request_decision();
+  Ipc::Reply reply;
+  reply.xdata.set_bytes(message_key, encode(open));
   return reply;
 }
 

@@ -159,6 +159,10 @@ std::vector<Progress> RecordTable::progress() const {
   return all;
 }
 
+bool RecordTable::has_promise() const {
+  return std::ranges::any_of(records_, [](const auto& one) { return one.second->promised != 0; });
+}
+
 // --- The change ---------------------------------------------------------------------------------
 
 Result<Void> RecordTable::hold_file(Record& record) {

@@ -48,6 +48,8 @@ class RecordTable {
   /// Returns the stranded changes, followed by the others that their owners have left.
   std::vector<Change> without_owner() const;
   std::vector<Progress> progress() const;
+  /// Whether the brick has promised or voted in a ballot whose record it still has.
+  bool has_promise() const;
   Result<Void> flush() { return file_.flush(); }
 
   const std::map<ChangeId, RecordPtr>& pending() const { return pending_; }

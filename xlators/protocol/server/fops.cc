@@ -202,8 +202,9 @@ bool may_send(const Session& session, const Call& call, ipc_requests::Sender sen
 }
 
 /// Returns nothing if the request is permitted and is meant for the brick's translators.
-std::optional<Result<Ipc::Reply>> answer_ipc(Server& server, Session& session, Call& call,
-                                             Ipc& op) {
+std::optional<Result<Ipc::Reply>> answer_ipc(Server& server, Session& session,
+                                             IncomingCall& incoming, Ipc& op) {
+  Call& call = incoming.caller();
   const ipc_requests::Row* request = ipc_requests::find(op.op);
   if (request && !may_send(session, call, request->sender))
     return fail(Errno::perm, "server", "this client may not send " + std::string(request->name));
@@ -211,6 +212,7 @@ std::optional<Result<Ipc::Reply>> answer_ipc(Server& server, Session& session, C
     session.lacks_thin_arbiter = op.xdata.get_int(thin_arbiter_report::is_reached) == 0;
     return Ipc::Reply{};
   }
+  if (lead::is_request(op.op)) return server.serve_lead(&incoming.connection(), op);
   if (op.op == seal::set_ipc) return server.seal().set(server.lane());
   if (op.op == late_clients::query_ipc) return server.find_late_client(op);
   if (op.op == lag::check_ipc) return server.serve_check(call, op);
@@ -239,6 +241,14 @@ void blame_added_replicas(Server& server, Session& session, const Call& call, co
   server.added_replicas().blame(session, call, effects);
 }
 
+/// May suspend.
+template <class F>
+Lead::Restraint before_blame(Server& server, const F& op) {
+  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
+    if (Lead* lead = server.lead()) return lead->before_xattrop(op.dict);
+  return {};
+}
+
 template <class F>
 CallInProgress::Kind kind_of(const F& op) {
   using enum CallInProgress::Kind;
@@ -262,7 +272,7 @@ Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& in
   if constexpr (std::same_as<F, Getxattr>)
     if (op.name_ == request_log::outcome.text) return report_outcome(server, session, op);
   if constexpr (std::same_as<F, Ipc>)
-    if (auto answer = answer_ipc(server, session, call, op)) return *std::move(answer);
+    if (auto answer = answer_ipc(server, session, incoming, op)) return *std::move(answer);
   if constexpr (std::same_as<F, Fgetxattr>)
     if (op.name_ == LocalFile::key.text && op.fd &&
         (session.has_grant || server.throttle().is_limited(*op.fd->inode())))
@@ -294,6 +304,7 @@ Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& in
     asks_for_steps = op.xdata.erase(compound_keys::has_steps);
   if constexpr (ChangesObject<F> || ChangesNames<F>)
     blame_added_replicas(server, session, call, op, nullptr);
+  const Lead::Restraint restraint = before_blame(server, op);
   Result<typename F::Reply> outcome = run_logged(server, session, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());

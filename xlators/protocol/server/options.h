@@ -41,6 +41,8 @@ struct Options {
   std::uint32_t inode_lru_limit = 16384;
   std::string qos_rules;
   std::string relay_peers;
+  std::string partner, partner_name, pair_id;
+  Seconds partner_timeout{lag::default_ping_timeout_s};
   std::string generation;
   std::string place;
   std::string replicas;
@@ -101,6 +103,12 @@ struct Options {
       key("ashlar.qos-rules", &Options::qos_rules, "Limits for clients and users"),
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
+      key("ashlar.partner", &Options::partner, "HOST:PATH of the other brick of a replica 2 set"),
+      key("ashlar.partner-name", &Options::partner_name, "The name of that brick in client graphs"),
+      key("ashlar.pair-id", &Options::pair_id, "A text that only the two bricks have in common"),
+      key("ashlar.partner-timeout", &Options::partner_timeout,
+          "Seconds of silence after which the brick can take the lead; 0: the default")
+          .range(0, 1013),
       key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
       key(admission::credential_option, &Options::credential,
           "Set by glusterd: the file of this node's credential"),

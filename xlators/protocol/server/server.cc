@@ -103,6 +103,7 @@ Result<Void> Server::init() {
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
   throttle_.configure(rules);
   TRY(PeerBricks peers, parse_peer_bricks(options_.relay_peers));
+  TRY_VOID(check_partner(options_));
   TRY(const Endpoint wanted, endpoint_from_options());
   const ConnectionOptions connection_options{
       .outstanding_max = options_.outstanding_limit,
@@ -119,6 +120,7 @@ Result<Void> Server::init() {
   rpc_->add(local_links_);
   rpc_->add(relay_);
   configure_relay(std::move(peers));
+  start_lead();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
   stall_watch_.start();
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
@@ -128,13 +130,15 @@ Result<Void> Server::init() {
 
 void Server::fini() {
   is_stopping_ = true;
+  if (lead_) lead_->begin_stop();
   if (rpc_) rpc_->stop();
+  if (lead_) lead_->stop();
   rpc_.reset();
   relay_.stop();
 }
 
 /// The brick logs in to its peers with the credentials that it expects from them.
-void Server::configure_relay(PeerBricks peers) {
+PeerLink::Settings Server::link_settings() const {
   const auto option = [&](const std::string& key) {
     const auto found = raw_options_.find(key);
     return found == raw_options_.end() ? std::string() : found->second;
@@ -150,8 +154,13 @@ void Server::configure_relay(PeerBricks peers) {
   if (!options_.allow_insecure)
     links.transport.local_port = TransportOptions::LocalPort::privileged;
   if (options_.transport_type == "sim") links.sim_name = options_.sim_name;
+  links.is_rdma = options_.transport_type == "rdma";
+  return links;
+}
+
+void Server::configure_relay(PeerBricks peers) {
   const bool is_arbiter = std::ranges::count(graph().spec(), "features/arbiter", &XlatorSpec::type);
-  relay_.configure({std::move(peers), std::move(links), is_arbiter});
+  relay_.configure({std::move(peers), link_settings(), is_arbiter});
 }
 
 Result<Void> Server::reconfigure(const OptionMap& options) {
@@ -159,6 +168,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(changed.qos_rules));
   TRY(PeerBricks peers, parse_peer_bricks(changed.relay_peers));
+  TRY_VOID(check_partner(changed));
   // A node that has left its pool serves no rules any more, and that must not open the brick.
   if (!changed.admission_rules.empty()) {
     TRY(rules_, admission::Rules::decode(changed.admission_rules));
@@ -181,6 +191,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   groups_.clear();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
   configure_relay(std::move(peers));
+  configure_lead();
   rpc_->connection_options().outstanding_max = options_.outstanding_limit;
   rpc_->connection_options().needs_privileged_port = !options_.allow_insecure;
   rpc_->for_each(
@@ -271,6 +282,7 @@ void Server::lost(Connection& connection) {
 
 /// Calls that were in progress when the connection broke may have taken locks since.
 void Server::ended(Connection& connection) {
+  if (lead_) lead_->release(connection);
   if (auto* session = connection.state<Session>()) {
     session->fds.take_all();
     graph().client_gone(*session->client);
@@ -385,6 +397,7 @@ void Server::dump(StateDump& out) const {
   out.value("listening-at", describe(endpoint_));
   out.value("disk-stalled", stall_watch_.is_stalled() ? 1 : 0);
   relay_.dump(out);
+  if (lead_) lead_->dump(out);
   if (!rpc_) return;
   out.value("connections", rpc_->connection_count());
   int number = 0;

@@ -18,6 +18,7 @@
 #include "xlators/protocol/server/added_replicas.h"
 #include "xlators/protocol/server/auth.h"
 #include "xlators/protocol/server/identity.h"
+#include "xlators/protocol/server/lead/lead.h"
 #include "xlators/protocol/server/options.h"
 #include "xlators/protocol/server/relay/relay.h"
 #include "xlators/protocol/server/request_log.h"
@@ -81,7 +82,7 @@ class Server final : public Xlator,
   using Xlator::fop;
   /// Answers qos::counters. The requests of clients do not pass here.
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
-  /// Answers lag::check_ipc with lag::silent_clients.
+  /// Answers lag::check_ipc with lag::silent_clients, and glusterd's requests about the lead.
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
 
   const Options& options() const { return options_; }
@@ -108,6 +109,10 @@ class Server final : public Xlator,
   Seal& seal() { return seal_; }
   RequestLog& request_log() { return request_log_; }
   Relay& relay() { return relay_; }
+  /// Null unless the brick has a directory.
+  Lead* lead() { return lead_.get(); }
+  /// Serves a request of protocol/cluster/lead.h. `client` is null for glusterd. Suspends.
+  Result<Ipc::Reply> serve_lead(Connection* client, const Ipc& op);
   std::uint64_t new_call_id() { return ++last_call_id_; }
   /// Tells the clients that have the file open that it has got the mode of a linkto file.
   /// cost  a pass over all open files
@@ -144,7 +149,14 @@ class Server final : public Xlator,
   Result<Void> fence_predecessors(const Session& successor);
   bool authorize(Connection& connection, Session& session, std::string_view brick) const;
   bool is_brick_of_volume(const Applicant& applicant) const;
+  PeerLink::Settings link_settings() const;
   void configure_relay(PeerBricks peers);
+  // lead/requests.cc
+  static Result<Void> check_partner(const Options& options);
+  void start_lead();
+  void configure_lead();
+  Result<std::string> answer_partner(Connection& connection, std::uint32_t procedure,
+                                     std::string_view message);
   void post_client_event(const char* event, const Connection& connection,
                          const Session& session) const;
   void describe_generation(Dict& notice) const;
@@ -174,7 +186,9 @@ class Server final : public Xlator,
   GroupCache groups_;
   Throttle throttle_{*this};
   StallWatch stall_watch_{*this, nursery_, rpc_};
-  Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this)};
+  Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this),
+               std::bind_front(&Server::answer_partner, this)};
+  std::unique_ptr<Lead> lead_;
   Seal seal_;
   Healer heal_path_;  ///< Empty unless glusterd manages the volume.
   RequestLog request_log_;

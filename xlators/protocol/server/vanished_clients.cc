@@ -108,6 +108,7 @@ void Server::end_closed_session(std::int64_t number) {
 }
 
 Result<Ipc::Reply> Server::fop(Call& call, Ipc& op) {
+  if (lead::is_request(op.op)) return serve_lead(nullptr, op);
   if (op.op != lag::check_ipc) return next(call, op);
   std::vector<ConnectionPtr> awaited;
   if (rpc_)

@@ -84,6 +84,14 @@ NameAnswers NameAgreement::propose(const name_votes::Proposal& proposal) {
   });
 }
 
+/// Sends a proposal, and requests the vote for a brick that has to decide it alone. Suspends.
+NameTally NameAgreement::poll(const name_votes::Change& change, name_votes::Vote vote) {
+  NameTally tally(change, vote.ballot, propose({change, vote}));
+  if (rules_.seek_vote && tally.known == Outcome::undecided)
+    rules_.seek_vote(tally.intact.empty() ? tally.answered : tally.intact);
+  return tally;
+}
+
 /// Returns the children that have stored the notice. cost  1 round trip. Suspends.
 ChildSet NameAgreement::notify(const name_votes::Notice& notice) {
   ChildSet informed;
@@ -103,7 +111,7 @@ Result<name_votes::Outcome> NameAgreement::run_ballot(const name_votes::Change& 
   // The random lower bits tell the ballots of different clients apart.
   constexpr std::uint64_t round = std::uint64_t{1} << 40;
   const std::uint64_t ballot = (((highest / round) + 1) * round) + (group_.lane().random() % round);
-  const NameTally promises(change, ballot, propose({change, {.ballot = ballot}}));
+  const NameTally promises = poll(change, {.ballot = ballot});
   highest = promises.highest_promise;
   if (promises.known != Outcome::undecided) return promises.known;
   if (!rules_.is_quorum(promises.answered))
@@ -123,7 +131,7 @@ Result<name_votes::Outcome> NameAgreement::run_ballot(const name_votes::Change& 
     reached("names: a change is committed without one of its bricks");
     TRY_VOID(rules_.blame_others(*promises.effect, promises.done));
   }
-  const NameTally votes(change, ballot, propose({change, {ballot, chosen}}));
+  const NameTally votes = poll(change, {ballot, chosen});
   highest = std::max(highest, votes.highest_promise);
   return votes.known == Outcome::undecided && rules_.is_quorum(votes.granted) ? chosen
                                                                               : votes.known;

@@ -20,6 +20,8 @@ class NameAgreement final : public UndecidedNames {
     std::function<bool(ChildSet)> is_quorum;
     /// Records on the given children that the others may lack the change. Must not wait for a lock.
     std::function<Result<Void>(const name_votes::Effect&, ChildSet)> blame_others;
+    /// If it is set, it makes `is_quorum` true for these children if it can. May suspend.
+    std::function<void(ChildSet)> seek_vote = {};
   };
 
   NameAgreement(ChildGroup& group, Nursery& nursery, Rules rules)
@@ -67,6 +69,7 @@ class NameAgreement final : public UndecidedNames {
   }
   Result<name_votes::Session> session_with(std::size_t child);
   NameAnswers propose(const name_votes::Proposal& proposal);
+  NameTally poll(const name_votes::Change& change, name_votes::Vote vote);
   ChildSet notify(const name_votes::Notice& notice);
   Result<Outcome> run_ballot(const name_votes::Change& change, std::uint64_t& highest);
   Result<Outcome> settle(const name_votes::Change& change);

@@ -37,7 +37,7 @@ void NameAttempt::decide(name_votes::Outcome wanted) {
   using enum name_votes::Outcome;
   constexpr std::uint64_t ballot = name_votes::owner_ballot;
   agreement_.evaluating_.erase(change_.sequence);
-  const NameTally votes(change_, ballot, agreement_.propose({change_, {ballot, wanted}}));
+  const NameTally votes = agreement_.poll(change_, {ballot, wanted});
   if (votes.known == undecided && agreement_.rules_.is_quorum(votes.granted)) {
     outcome_ = wanted;
     if (wanted == aborted) agreement_.notify({.decided = {{change_.id, aborted}}});

@@ -313,7 +313,7 @@ ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
     ChildSet silent;
     for (const std::size_t other : group_.all())
       if (!witnesses[other] || witnesses[other]->pending[child][type] == 0) silent.add(other);
-    // A thin arbiter may vote for the child later.
+    // The child may get the vote later.
     if (group_.quorum().is_arbitrated() ? silent.contains(child) : group_.quorum().is_met(silent))
       readable_by_mistake.add(child);
   }

@@ -4,10 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "core/reached.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/monitoring/heal_progress.h"
+#include "protocol/names/open_records.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
@@ -93,8 +95,27 @@ bool ThinArbiter::is_healed_below_root() {
   return lists_nothing_else(0) && lists_nothing_else(1);
 }
 
-/// Whether both bricks have empty heal indices, which neither may have lost in a power loss.
-/// cost  1 round trip. Suspends.
+/// A brick that gets the vote must know the outcome of each change of names that the other one has
+/// decided or ignored alone. cost  2 round trips, and more while changes are pending. Suspends.
+bool ThinArbiter::are_names_decided() {
+  constexpr int looks_max = 10;
+  constexpr Nanos pause = std::chrono::milliseconds(50);
+  for (const std::size_t child : group_.all()) {
+    std::vector<name_votes::ChangeId> awaited;
+    for (int look = 0; look == 0 || !awaited.empty(); ++look) {
+      if (look == looks_max || (look > 0 && this_fiber::sleep_for(pause) == Wake::canceled))
+        return false;
+      const auto records = name_votes::ask_for_open_records(*group_[child].xlator);
+      if (!records || records->has_promise) return false;
+      if (look == 0) awaited = records->pending;
+      name_votes::keep_pending(awaited, *records);
+    }
+  }
+  return true;
+}
+
+/// Whether both bricks have empty heal indices, which neither may have lost in a power loss, and
+/// know the same changes of names. cost  2 round trips, and as are_names_decided(). Suspends.
 bool ThinArbiter::is_healed() {
   Call call{.pid = pids::self_heal};
   Lookup look{.loc = Loc::of(group_.inodes().root())};
@@ -105,7 +126,8 @@ bool ThinArbiter::is_healed() {
     return reply && reply->xdata.get_int(keys::link_count) == 0 &&
            !recovery_keys::unverified_in(reply->xdata);
   };
-  return is_clean(0) && is_clean(1);
+  // The decision of a change can add blame, so it comes first.
+  return are_names_decided() && is_clean(0) && is_clean(1);
 }
 
 }  // namespace ashlar::replicate

@@ -12,6 +12,7 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/thin_arbiter_report.h"
+#include "xlators/cluster/replicate/new_bricks.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -27,11 +28,6 @@ constexpr Nanos inquiry_timeout = std::chrono::seconds(2), inquiry_pause = std::
 IdFile::Lock random_byte(Lane& lane) {
   return {.domain = IdFile::notify_domain,
           .byte = static_cast<std::int64_t>((lane.random() >> 2) | 1)};
-}
-
-/// replace-brick and reset-brick make a brick blame itself on the root, but leave the record alone.
-ChildSet new_bricks(const Witnesses& root) {
-  return self_accused(root, ChangeType::metadata) & self_accused(root, ChangeType::entry);
 }
 
 }  // namespace
@@ -200,7 +196,7 @@ void ThinArbiter::find_or_create_record() {
 /// errors  again: a daemon awaits the notify lock · those of the thin arbiter
 Result<Void> ThinArbiter::consult(std::optional<std::size_t> wanted) {
   const std::uint32_t session = session_;
-  if (wanted && !has_counted_) TRY_VOID(check_not_new(*wanted));
+  if (wanted && !has_counted_) TRY_VOID(check_not_new(group_, names_, *wanted));
   TRY_VOID(file_.find());
   const bool has_kept_lock = is_locked_;
   if (!has_kept_lock) TRY_VOID(take_notify_lock());
@@ -245,20 +241,6 @@ Result<Void> ThinArbiter::take_notify_lock() {
   }
   is_locked_ = locked.has_value();
   return locked;
-}
-
-/// A new brick that had the vote would report the files that it still lacks as removed.
-/// errors  notconn: the brick is new · the brick's
-Result<Void> ThinArbiter::check_not_new(std::size_t child) {
-  Call call{.pid = pids::self_heal};
-  Lookup look{.loc = Loc::of(group_.inodes().root())};
-  names_.request(look.xdata);
-  TRY(const Lookup::Reply reply, group_.wind(child, call, look));
-  Witnesses root(group_.size());
-  root[child] = Witness::read(names_, reply.xdata);
-  if (new_bricks(root).empty()) return Void{};
-  return group_.raise(Errno::notconn, group_[child].xlator->name() +
-                                          " is new and has not been healed; start the other brick");
 }
 
 /// Returns the record afterwards, which names the other child if the thin arbiter has refused.

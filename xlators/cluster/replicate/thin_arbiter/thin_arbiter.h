@@ -22,7 +22,7 @@ namespace ashlar::replicate {
 /// lock for longer than that, so no two processes ever rely on different votes.
 ///
 /// One fiber sends all requests. Callers wait for it, and give up after a timeout.
-class ThinArbiter {
+class ThinArbiter final : public Voter {
  public:
   static constexpr Nanos lease_time = std::chrono::seconds(3);
 
@@ -39,19 +39,18 @@ class ThinArbiter {
   bool is_up() const { return is_up_; }
   /// The child that was stale when the record was last read, or none.
   ChildSet last_stale() const { return stale_; }
-  Vote vote() const;
+  Vote vote() const override;
   /// Grows when a lease begins and the other child may have had the vote since the previous one.
-  std::uint64_t term() const { return term_; }
+  std::uint64_t term() const override { return term_; }
   /// The value of HealProgress::thin_arbiter. Only the daemon reads the record often enough.
   std::uint64_t state_for_report() const;
-  /// Whether request_vote() can be expected to succeed.
-  bool may_vote_for(std::size_t child) const {
+  bool may_vote_for(std::size_t child) const override {
     return is_up_ && !file_.is_missing() && !stale_.contains(child);
   }
 
   /// Has the other child recorded as stale, unless `child` is. vote() shows the outcome.
   /// cost  0 under a lease; else 1 round trip to the child and 4 to the thin arbiter. Suspends.
-  void request_vote(std::size_t child);
+  void request_vote(std::size_t child) override;
   /// Must succeed before heal removes blame from the root directory. Only that blame keeps the vote
   /// from a new brick, until the brick is recorded as stale or lacks nothing any more.
   /// root            the changelogs of the root directory
@@ -62,11 +61,10 @@ class ThinArbiter {
   /// Reads the record, so that vote() shows an existing vote. Unless `must_be_fresh`, a record
   /// without a vote is read only once a second. Waits for a daemon that is clearing the record.
   /// cost  0 under a lease; else 2 round trips to the thin arbiter. Suspends.
-  void inquire(bool must_be_fresh = false);
+  void inquire(bool must_be_fresh = false) override;
 
  private:
   void await_vote(std::size_t child);
-  Result<Void> check_not_new(std::size_t child);
   void serve();
   Nanos search_time() const { return is_up_ && !file_.is_known() ? search_at_ : never; }
   void find_or_create_record();
@@ -82,6 +80,7 @@ class ThinArbiter {
   Result<Void> clear_if_healed();
   Result<Void> clear_locked();
   bool is_healed();
+  bool are_names_decided();
   bool is_healed_below_root();
 
   ChildGroup& group_;

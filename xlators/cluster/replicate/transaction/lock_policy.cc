@@ -134,7 +134,7 @@ bool EagerLocks::prepare_open(const Open& op, const Call& caller) {
       op.loc.inode->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::data);
   const bool is_contended = group_.lane().now() < lock_state.eager_after;
   lock_state.is_reopened = !is_contended && is_recent(lock_state.flushed_at);
-  // An open must not make a thin arbiter vote.
+  // An open must not request a vote.
   const bool needs_vote = group_.quorum().is_arbitrated() && group_.up() != group_.all();
   return writes_opened_files_ && !is_contended && !needs_vote;
 }

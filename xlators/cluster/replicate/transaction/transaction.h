@@ -254,7 +254,7 @@ class Transaction {
     return refs_.size() == 1 && group_.is_sole_holder(children, *refs_.front().held->inode());
   }
 
-  /// The child that has the vote of a thin arbiter is a majority by itself.
+  /// The child that has the vote is a majority by itself.
   std::size_t voters() const { return group_.quorum().is_arbitrated() ? 1 : group_.size(); }
   /// A member can be lost while this waits for the vote.
   bool seek_quorum(ChildSet children) {

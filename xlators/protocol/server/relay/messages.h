@@ -1,10 +1,12 @@
-// The RPC program with which the bricks of a replica set fetch parts of payloads from each other.
+// The RPC program with which the bricks of a replica set fetch parts of payloads from each other,
+// and with which two replicas decide on the lead.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 
 #include "core/gfid.h"
+#include "core/keys.h"
 #include "core/lane.h"
 #include "rpc/codec/messages.h"
 
@@ -17,6 +19,12 @@ inline constexpr msg::ProgramId relay_program{1634953330, 1};
 inline constexpr std::uint32_t relay_login = 1;
 /// Takes a PartId, and returns an error number that is followed by the part.
 inline constexpr std::uint32_t relay_fetch = 2;
+/// The next two take a msg::SetvolumeRequest and return a msg::CommonReply, each with an encoded
+/// message under `relay_message`. This one takes and returns a PartnerNotice.
+inline constexpr std::uint32_t relay_notice = 3;
+/// Takes a gfid, and returns the BlameWords of that object.
+inline constexpr std::uint32_t relay_blame = 4;
+inline constexpr KeyName relay_message{"ashlar.lead.message"};
 
 /// The longest wait for a part to arrive from the client, and for the first connection to a brick.
 inline constexpr Nanos relay_wait_max = std::chrono::seconds(2);

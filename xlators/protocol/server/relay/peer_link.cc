@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include "protocol/credentials/admission.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/relay.h"
 #include "rpc/tls/secure_access.h"
@@ -18,6 +19,12 @@ constexpr std::uint16_t portmap_port = 24007;
 constexpr Nanos login_time = std::chrono::seconds(10);
 
 Split after_error_number(std::span<const std::byte>) { return Split::at(4); }
+
+/// A call that the peer's RPC layer refuses fails like one whose connection is lost.
+Error with_refusal_as_nosys(Error error, const Connection& connection) {
+  if (error == Errno::notconn && connection.is_open()) error.code = Errno::nosys;
+  return error;
+}
 
 }  // namespace
 
@@ -41,16 +48,28 @@ Result<PeerBricks> parse_peer_bricks(std::string_view text) {
   return peers;
 }
 
-PeerLink::PeerLink(Lane& lane, const std::string& name, PeerBrick peer, Settings settings)
+bool connects_alike(const PeerLink::Settings& a, const PeerLink::Settings& b) {
+  return a.username == b.username && a.password == b.password &&
+         a.transport.tls == b.transport.tls && a.transport.local_port == b.transport.local_port &&
+         a.transport.family == b.transport.family;
+}
+
+PeerLink::PeerLink(Lane& lane, const std::string& name, PeerBrick peer, Settings settings,
+                   Watcher watcher)
     : lane_(lane),
       log_(name),
       peer_(std::move(peer)),
       settings_(std::move(settings)),
+      watcher_(std::move(watcher)),
       waits_until_(lane.now() + relay_wait_max),
       rpc_(lane, name + "-relay",
            {.find = [this] { return find_peer(); },
             .greet = [this](Connection& connection) { return log_in(connection); },
-            .up = [this](Connection&) { has_warned_ = false; },
+            .up =
+                [this](Connection&) {
+                  has_warned_ = false;
+                  if (watcher_.connected) watcher_.connected();
+                },
             .down = {},
             .failed = [this](const Error& error) { return attempt_failed(error); }}) {
   rpc_.start({}, settings_.transport);
@@ -59,21 +78,37 @@ PeerLink::PeerLink(Lane& lane, const std::string& name, PeerBrick peer, Settings
 /// Suspends.
 Result<Endpoint> PeerLink::find_peer() {
   if (!settings_.sim_name.empty()) return Endpoint::sim(peer_.host + '@' + settings_.sim_name);
-  Endpoint found = Endpoint::tcp(peer_.host, portmap_port);
-  const auto ask = [&](Connection& glusterd) -> Result<Void> {
-    TRY(const auto reply, glusterd.ask<msg::PortByBrickReply>(
-                              msg::programs::portmap, msg::port_by_brick,
-                              msg::PortByBrickRequest{peer_.path}, lane_.now() + login_time));
-    if (reply.op_ret < 0 || reply.port <= 0 || reply.port > UINT16_MAX)
-      return fail(Errno::notconn, "server", "its process is not running");
-    found.port = static_cast<std::uint16_t>(reply.port);
+  const Result<std::uint16_t> port = ask_for_port();
+  if (port) last_port_ = *port;
+  if (port == 0) return fail(Errno::connrefused, "server", "its process is not running");
+  if (!port && (last_port_ == 0 || !watcher_.failed))
+    return fail(Errno::notconn, "server",
+                "its glusterd does not answer: " + describe(port.error()));
+  return settings_.is_rdma ? Endpoint::rdma(peer_.host, last_port_)
+                           : Endpoint::tcp(peer_.host, last_port_);
+}
+
+/// Returns 0 if the brick is not running. Suspends.
+Result<std::uint16_t> PeerLink::ask_for_port() {
+  std::uint16_t port = 0;
+  const msg::PortByBrickRequest request{peer_.path + (settings_.is_rdma ? ".rdma" : "")};
+  const auto query = [&](Connection& glusterd) -> Result<Void> {
+    TRY(const auto reply,
+        glusterd.ask<msg::PortByBrickReply>(msg::programs::portmap, msg::port_by_brick, request,
+                                            lane_.now() + login_time));
+    if (const auto code = static_cast<Errno>(reply.op_errno);
+        reply.op_ret < 0 && admission::is_refusal(code))
+      return fail(code, "server", "it refuses this brick");
+    if (reply.op_ret >= 0 && reply.port > 0 && reply.port <= UINT16_MAX)
+      port = static_cast<std::uint16_t>(reply.port);
     return Void{};
   };
   TransportOptions to_glusterd = settings_.transport;
   if (!to_glusterd.tls || !to_glusterd.tls->is_credential())
     to_glusterd.tls = management_credentials();
-  TRY_VOID(with_connection(lane_, Endpoint(found), to_glusterd, {}, "relay-portmap", ask));
-  return found;
+  TRY_VOID(with_connection(lane_, Endpoint::tcp(peer_.host, portmap_port), to_glusterd, {},
+                           "relay-portmap", query));
+  return port;
 }
 
 /// Suspends.
@@ -85,24 +120,26 @@ Result<Void> PeerLink::log_in(Connection& connection) {
     request.dict.dict.set_int(handshake_keys::record_checksums, 1);
     connection.accept_checksums();
   }
-  TRY(const auto reply, connection.ask<msg::CommonReply>(relay_program, relay_login, request,
-                                                         lane_.now() + login_time));
-  if (reply.op_ret < 0)
+  const Result<msg::CommonReply> reply = connection.ask<msg::CommonReply>(
+      relay_program, relay_login, request, lane_.now() + login_time);
+  if (!reply) return std::unexpected(with_refusal_as_nosys(reply.error(), connection));
+  if (reply->op_ret < 0)
     return fail(Errno::acces, "server",
                 "it refuses this brick; check auth.reject and auth.ssl-allow");
   return Void{};
 }
 
 bool PeerLink::attempt_failed(const Error& error) {
-  if (!std::exchange(has_warned_, true))
+  if (watcher_.failed)
+    watcher_.failed(error);
+  else if (!std::exchange(has_warned_, true))
     log_.warning("cannot reach brick {}:{}, so clients send their writes to each replica: {}",
                  peer_.host, peer_.path, describe(error));
   return true;
 }
 
 Result<Payload> PeerLink::fetch(const PartId& id) {
-  const bool is_connected = rpc_.connection() && rpc_.connection()->is_open();
-  if (!is_connected && lane_.now() >= waits_until_) return fail(Errno::notconn, "server");
+  if (!is_connected() && lane_.now() >= waits_until_) return fail(Errno::notconn, "server");
   TRY(const ConnectionPtr connection, rpc_.wait_usable(waits_until_));
   XdrWriter out = connection->begin_call(relay_program, relay_fetch, Call{});
   out.gfid(id.file);
@@ -119,6 +156,24 @@ Result<Payload> PeerLink::fetch(const PartId& id) {
   if (!in.ok()) return fail(Errno::badmsg, "server");
   if (code != Errno::ok) return fail(code, "server");
   return std::move(reply->payload);
+}
+
+Result<std::string> PeerLink::ask(std::uint32_t procedure, std::string message, Nanos timeout) {
+  if (!is_connected()) return fail(Errno::notconn, "server");
+  const ConnectionPtr connection = rpc_.connection();
+  msg::SetvolumeRequest request;
+  request.dict.dict.set_bytes(relay_message, std::move(message));
+  const Result<msg::CommonReply> reply =
+      connection->ask<msg::CommonReply>(relay_program, procedure, request, lane_.now() + timeout);
+  if (!reply) return std::unexpected(with_refusal_as_nosys(reply.error(), *connection));
+  if (reply->op_ret < 0)
+    return fail(static_cast<Errno>(reply->op_errno), "server", "it is not this brick's partner");
+  return std::string(reply->xdata.dict.get_bytes(relay_message).value_or(""));
+}
+
+void PeerLink::start_over(const Error& reason) {
+  if (reason != Errno::timedout) last_port_ = 0;
+  if (is_connected()) rpc_.connection()->close(reason);
 }
 
 }  // namespace ashlar::server

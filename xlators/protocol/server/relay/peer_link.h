@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -31,9 +33,19 @@ class PeerLink {
     std::string username, password;
     TransportOptions transport;
     std::string sim_name;  ///< This brick's name in a simulated network; else empty.
+    bool is_rdma = false;
+  };
+  /// Follows the state of a link. The functions must not suspend.
+  struct Watcher {
+    std::function<void()> connected;
+    /// The error is connrefused if the brick's host says that the brick is not running, and nosys if
+    /// the brick runs a release without this program.
+    std::function<void(const Error&)> failed;
   };
 
-  PeerLink(Lane& lane, const std::string& name, PeerBrick peer, Settings settings);
+  /// A link with a watcher tries the brick's last port while the peer's glusterd is down.
+  PeerLink(Lane& lane, const std::string& name, PeerBrick peer, Settings settings,
+           Watcher watcher = {});
   /// Must be called before the destructor. Suspends.
   void stop() { rpc_.stop(); }
 
@@ -42,8 +54,17 @@ class PeerLink {
   /// errors  notconn · timedout · noent: the peer has not received the part · badmsg · canceled
   /// cost    1 round trip
   Result<Payload> fetch(const PartId& id);
+  /// Calls relay_notice or relay_blame. Suspends.
+  /// errors  notconn · timedout · nosys: the brick runs an earlier release · the brick's
+  Result<std::string> ask(std::uint32_t procedure, std::string message, Nanos timeout);
+
+  bool is_connected() const { return rpc_.connection() && rpc_.connection()->is_open(); }
+  void retry_now() { rpc_.retry_now(); }
+  /// Closes the connection, which may lead to another brick, and asks for the port again.
+  void start_over(const Error& reason);
 
  private:
+  Result<std::uint16_t> ask_for_port();
   Result<Endpoint> find_peer();
   Result<Void> log_in(Connection& connection);
   bool attempt_failed(const Error& error);
@@ -52,9 +73,14 @@ class PeerLink {
   const Log log_;
   const PeerBrick peer_;
   const Settings settings_;
+  const Watcher watcher_;
   const Nanos waits_until_;
+  std::uint16_t last_port_ = 0;
   bool has_warned_ = false;
   RpcClient rpc_;
 };
+
+/// Whether a link with the first settings can serve for the second ones.
+bool connects_alike(const PeerLink::Settings& a, const PeerLink::Settings& b);
 
 }  // namespace ashlar::server

@@ -20,20 +20,15 @@ Payload zeros_of_size(std::size_t size) {
   return zeros;
 }
 
-bool connects_alike(const PeerLink::Settings& a, const PeerLink::Settings& b) {
-  return a.username == b.username && a.password == b.password &&
-         a.transport.tls == b.transport.tls && a.transport.local_port == b.transport.local_port &&
-         a.transport.family == b.transport.family;
-}
-
 }  // namespace
 
-Relay::Relay(Lane& lane, std::string name, BrickCheck is_brick)
+Relay::Relay(Lane& lane, std::string name, BrickCheck is_brick, LeadHandler answer_partner)
     : Program(relay_program, "Ashlar Relay"),
       lane_(lane),
       name_(std::move(name)),
       log_(name_),
       is_brick_(std::move(is_brick)),
+      answer_partner_(std::move(answer_partner)),
       parts_(lane) {}
 
 void Relay::configure(Settings settings) {
@@ -122,6 +117,8 @@ Result<Payload> Relay::fetch(const PartId& id, std::size_t size) {
 void Relay::serve(IncomingCall& call) {
   if (call.procedure() == relay_login) return serve_login(call);
   if (call.procedure() == relay_fetch) return serve_fetch(call);
+  if (call.procedure() == relay_notice || call.procedure() == relay_blame)
+    return serve_partner(call);
   call.refuse(onc::AcceptStatus::procedure_unavailable);
 }
 
@@ -152,16 +149,34 @@ void Relay::serve_fetch(IncomingCall& call) {
   const PartId id{.file = in.gfid(), .token = in.gfid(), .position = in.u32()};
   if (!in.ok()) return call.refuse(onc::AcceptStatus::garbage_arguments);
   Result<Payload> part = fail(Errno::acces);
-  const auto is_caller = [&](const Admitted& one) {
-    return one.connection.get() == &call.connection();
-  };
-  if (std::ranges::any_of(admitted_, is_caller)) {
+  if (is_admitted(call.connection())) {
     call.do_not_count();  // the fetches for one slow client must not hold up those for others
     part = parts_.take(id);
   }
   XdrWriter out = call.begin_reply();
   out.u32(static_cast<std::uint32_t>(part ? Errno::ok : part.error().code));
   call.reply(std::move(out), part ? *std::move(part) : Payload());
+}
+
+void Relay::serve_partner(IncomingCall& call) {
+  XdrReader in(call.arguments());
+  const auto request = xdr::read<msg::SetvolumeRequest>(in);
+  if (!request) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  Result<std::string> answer = fail(Errno::acces);
+  if (is_admitted(call.connection()))
+    answer = answer_partner_(call.connection(), call.procedure(),
+                             request->dict.dict.get_bytes(relay_message).value_or(""));
+  msg::CommonReply reply;
+  if (answer)
+    reply.xdata.dict.set_bytes(relay_message, *std::move(answer));
+  else
+    reply = {.op_ret = -1, .op_errno = static_cast<std::int32_t>(answer.error().code)};
+  call.reply_message(reply);
+}
+
+bool Relay::is_admitted(const Connection& connection) const {
+  return std::ranges::any_of(
+      admitted_, [&](const Admitted& one) { return one.connection.get() == &connection; });
 }
 
 void Relay::connection_ended(Connection& connection) {

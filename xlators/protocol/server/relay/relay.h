@@ -26,8 +26,11 @@ class Relay final : public Program {
   };
   /// Whether the applicant has the volume's credentials and no auth option rejects it. May suspend.
   using BrickCheck = std::function<bool(const Applicant&)>;
+  /// Serves relay_notice and relay_blame. May suspend.
+  using LeadHandler =
+      std::function<Result<std::string>(Connection&, std::uint32_t procedure, std::string_view)>;
 
-  Relay(Lane& lane, std::string name, BrickCheck is_brick);
+  Relay(Lane& lane, std::string name, BrickCheck is_brick, LeadHandler answer_partner);
 
   /// Keeps the links that the new settings do not affect.
   void configure(Settings settings);
@@ -58,11 +61,14 @@ class Relay final : public Program {
   Result<Payload> fetch(const PartId& id, std::size_t size);
   void serve_login(IncomingCall& call);
   void serve_fetch(IncomingCall& call);
+  void serve_partner(IncomingCall& call);
+  bool is_admitted(const Connection& connection) const;
 
   Lane& lane_;
   const std::string name_;
   const Log log_;
   const BrickCheck is_brick_;
+  const LeadHandler answer_partner_;
   Settings settings_;
   std::map<std::size_t, LinkPtr> links_;  ///< By position; made on first use.
   std::vector<Admitted> admitted_;

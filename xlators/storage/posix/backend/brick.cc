@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "protocol/brick/held_files.h"
+#include "protocol/cluster/lead.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/quota/saved_count.h"
 #include "xlators/storage/posix/backend/backend.h"
@@ -242,6 +243,7 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
         spared.push_back(entry);
   }
   spared.emplace_back(UndoSlots::file_name);
+  spared.emplace_back(lead::mark_name);
   salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
   if (const Result<Void> loaded = salvage_->load(spared); !loaded)
     return fail(loaded.error().code,
