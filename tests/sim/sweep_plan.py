@@ -55,7 +55,7 @@ class Layout(NamedTuple):
 LAYOUTS = {
     "distribute": Layout(True, "client"),
     "distribute2": Layout(True, "client links crash full", "client links brick"),
-    "replica2": Layout(False, "client brick"),
+    "replica2": Layout(False, "client degraded brick"),
     "replica3": Layout(False, "client client+heal degraded links crash+heal full", "client"),
     "arbiter": Layout(False, "client brick"),
     "2x3": Layout(True, "client"),

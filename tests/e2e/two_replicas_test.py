@@ -1,0 +1,174 @@
+"""Replica 2 with the default quorum (docs/guide/two-replicas.md). The simulator covers the races."""
+
+import errno
+import os
+import signal
+import time
+
+from lib.case import timeout
+from lib.lagging import link_cut, suspended
+from lib.ok_to_stop import obstacles, wait_until_ok
+from lib.pool import make_pool
+from lib.shell import wait_for
+from lib.volume import Volume
+
+PING_TIMEOUT_S = 4
+
+
+class Pair:
+    """Two servers, and a client that has stored a file."""
+
+    def __init__(self, box, options=()):
+        self.nodes = make_pool(box, 2)
+        self.bricks = [Volume(node, "vol", box.new_store(kind="dir") / "brick") for node in self.nodes]
+        self.volume = self.bricks[0]
+        self.gluster("volume", "create", "vol", "replica", "2", *map(Volume.brick_name, self.bricks), "force")
+        for key, value in options:
+            self.volume.set(key, value)
+        self.gluster("volume", "start", "vol")
+        self.client = box.node(glusterd=False)
+        self.mount = self.client.mount(self.nodes[0], "vol", "attribute-timeout=0,entry-timeout=0")
+        self.await_both()
+        self.store("old")
+
+    def gluster(self, *words, **options):
+        return self.nodes[0].gluster(*words, **options)
+
+    def heal_info(self):
+        return self.gluster("volume", "heal", "vol", "info")
+
+    def await_both(self):
+        self.volume.wait_for_bricks(self.mount, 2)
+        wait_for("two current bricks", lambda: self.heal_info().stdout.count("Number of entries: 0") == 2,
+                 timeout_s=60, poll_s=0.3)
+
+    def start_only(self, index):
+        """Starts one brick. The other one cannot start while its directory is missing."""
+        other = self.bricks[1 - index].brick
+        other.rename(other.with_name("away"))
+        self.gluster("volume", "start", "vol", "force", check=False)
+        wait_for("the brick", self.bricks[index].is_brick_up)
+        other.with_name("away").rename(other)
+        self.volume.wait_for_bricks(self.mount, 1)
+
+    def start_both(self):
+        self.gluster("volume", "start", "vol", "force")
+        self.await_both()
+
+    def store(self, text, name="file"):
+        with open(self.mount / name, "w") as file:
+            file.write(text)
+            file.flush()
+            os.fsync(file.fileno())
+
+    def read(self):
+        """Returns the file's text, or the error number."""
+        try:
+            return (self.mount / "file").read_text()
+        except OSError as error:
+            return error.errno
+
+    def outdate_second_brick(self):
+        self.bricks[1].kill_brick()
+        self.store("new")
+        self.bricks[0].kill_brick()
+        self.start_only(1)
+
+
+@timeout(200)
+def test_an_outdated_brick_waits_and_says_how_to_end_the_wait(box):
+    pair = Pair(box)
+    pair.outdate_second_brick()
+    assert pair.read() == errno.ENOTCONN
+    command = f"gluster volume heal vol force-lead {pair.bricks[1].brick_name()}"
+    info = pair.heal_info()
+    assert "Number of entries: 1" in info.stdout and command in info.stderr, info
+    wait_for("the problem", lambda: command in " ".join(pair.gluster("health", check=False).stdout.split()), poll_s=0.5)
+    logs = "".join(path.read_text() for path in pair.client.file("/var/log/glusterfs").glob("*.log"))
+    assert f"force-lead {pair.bricks[1].brick_name()}" in logs, logs
+    pair.start_both()
+    pair.bricks[0].kill_brick()
+    assert pair.read() == "new"
+
+
+@timeout(200)
+def test_the_survivor_serves_alone_after_its_own_restart(box):
+    pair = Pair(box)
+    for lost, signum in ((0, signal.SIGTERM), (1, signal.SIGKILL)):
+        survivor = pair.bricks[1 - lost]
+        pair.bricks[lost].kill_brick(signum)
+        wait_for("the lead", lambda survivor=survivor: "leader" in
+                 (survivor.brick / ".glusterfs/unlink/ashlar-lead").read_text())
+        survivor.kill_brick()
+        pair.start_only(1 - lost)
+        pair.store(f"without {lost}")
+        pair.start_both()
+        assert (pair.bricks[lost].brick / "file").read_text() == f"without {lost}"
+
+
+@timeout(200)
+def test_a_forced_lead_needs_no_majority_and_a_split_brain_keeps_no_brick_waiting(box):
+    pair = Pair(box)
+    force = ("volume", "heal", "vol", "force-lead", pair.bricks[1].brick_name())
+    assert "is running" in pair.gluster(*force, check=False).stderr
+    assert "not a brick" in pair.gluster(*force[:-1], "nowhere:/brick", check=False).stderr
+    pair.outdate_second_brick()
+    pair.nodes[0].kill_glusterd()
+    pair.nodes[1].gluster(*force)
+    assert pair.read() == "old"
+    pair.store("forced")
+    pair.store("other", "other")
+    pair.nodes[0].start_glusterd()
+    wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
+    pair.volume.wait_for_bricks(pair.mount, 2)
+    marks = [brick.brick / ".glusterfs/unlink/ashlar-lead" for brick in pair.bricks]
+    wait_for("the split brain", lambda: pair.heal_info().stdout.count("/file - Is in split-brain") == 2, poll_s=0.3)
+    wait_for("the end of the wait", lambda: pair.heal_info().stdout.count("Number of entries: 1") == 2, poll_s=0.3)
+    assert [mark.read_text().strip() for mark in marks] == ["paired"] * 2
+    assert [(brick.brick / "file").read_text() for brick in pair.bricks] == ["new", "forced"]
+    pair.bricks[1].kill_brick()
+    assert (pair.mount / "other").read_text() == "other"
+
+
+@timeout(200)
+def test_a_replaced_brick_ends_the_wait(box):
+    pair = Pair(box)
+    pair.outdate_second_brick()
+    old = pair.bricks[0].brick_name()
+    pair.bricks[0] = pair.volume = Volume(pair.nodes[0], "vol", box.new_store(kind="dir") / "brick")
+    pair.gluster("volume", "replace-brick", "vol", old, pair.volume.brick_name(), "commit", "force")
+    pair.await_both()
+    pair.bricks[1].kill_brick()
+    wait_for("the file", lambda: pair.read() == "old")
+
+
+@timeout(200)
+def test_a_brick_that_was_paused_waits(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
+    with suspended(pair.bricks[1].brick_pid()):
+        pair.store("new")
+        pair.bricks[0].kill_brick()
+    pair.volume.wait_for_bricks(pair.mount, 1)
+    time.sleep(PING_TIMEOUT_S + 1)
+    assert pair.read() == errno.ENOTCONN
+
+
+@timeout(200)
+def test_a_client_that_misses_one_brick_keeps_that_brick_waiting(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
+    with link_cut(pair.client, pair.nodes[1]):
+        wait_for("the lost connection", lambda: not (pair.mount / "absent").exists())
+        pair.volume.wait_for_bricks(pair.mount, 1)
+        assert pair.read() == "old"
+        assert ("heal-pending", "vol") in obstacles(pair.nodes[0], pair.nodes[0])
+        wait_for("the problem", lambda: "[brick-waiting]" in pair.gluster("health", check=False).stdout, poll_s=0.5)
+    wait_until_ok(pair.nodes[0], pair.nodes[0])
+
+
+@timeout(200)
+def test_the_quorum_type_none_lets_an_outdated_brick_serve(box):
+    pair = Pair(box)
+    pair.outdate_second_brick()
+    pair.volume.set("cluster.quorum-type", "none")
+    wait_for("the old file", lambda: pair.read() == "old")
+    wait_for("the mark's removal", lambda: not (pair.bricks[1].brick / ".glusterfs/unlink/ashlar-lead").exists())
