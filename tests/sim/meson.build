@@ -35,6 +35,9 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
     '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])
+test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
+  args: ['--volume', 'replica2', '--seeds', '1-4', '--expect', 'the outdated server boots first',
+    '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,

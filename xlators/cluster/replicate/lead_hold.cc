@@ -74,7 +74,10 @@ Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
     hold_.reset();
     return group_.raise(Errno::again);
   }
-  hold_ = {.child = child, .is_paired = is_paired, .is_forced = state.contains(lead::is_forced)};
+  hold_ = {.child = child,
+           .is_paired = is_paired,
+           .is_forced = state.contains(lead::is_forced),
+           .is_older = is_older};
   session_ = session;
   term_ = static_cast<std::uint64_t>(term.value_or(0));
   return state.contains(lead::is_awaited);
@@ -168,7 +171,7 @@ void LeadHold::release(std::size_t child) {
 void LeadHold::renew_regularly() {
   while (hold_ && this_fiber::sleep_for(renewal_interval) != Wake::canceled) {
     const std::lock_guard turn(asking_);
-    if (!hold_) break;
+    if (!hold_ || hold_->is_older) break;
     const std::size_t child = hold_->child;
     // A brick that has met its partner since the last request must take the lead now.
     const Result<bool> is_awaited = ask(child, is_in_use(child));

@@ -43,6 +43,7 @@ class LeadHold final : public Voter {
   struct Hold {
     std::size_t child;
     bool is_paired, is_forced;
+    bool is_older;  ///< The brick knows no holds, and would log each renewal as an error.
   };
 
   Result<bool> ask(std::size_t child, bool is_needed);

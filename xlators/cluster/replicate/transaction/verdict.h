@@ -62,6 +62,9 @@ template <class A>
 Error shortfall(const Group& group, const A& answers) {
   const ChildSet lacking = without_object(answers);
   Error error = most_relevant_error(answers);
+  // Only a quorum can tell that a descriptor is unusable.
+  if (error == Errno::badfd && !group.quorum().is_met(group.up()))
+    return group.raise(Errno::notconn).error();
   const bool is_absence = error == Errno::noent || error == Errno::stale;
   if (!is_absence || group.quorum().is_met(lacking)) return error;
   return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();

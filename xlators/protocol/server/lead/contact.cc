@@ -81,6 +81,7 @@ void Lead::connect() {
   has_heard_ = false;
   link_error_.reset();
   heard_at_ = lane_.now();
+  judged_at_ = Nanos::min();
   if (!partner_) return;
   const std::uint64_t number = ++links_made_;
   const auto failed = [this, number](const Error& error) {

@@ -190,10 +190,10 @@ Result<Void> Lead::judge_partner() {
   const bool was_restrained = restraint_.use_count() > 1, was_held = !holders_.empty();
   const std::shared_ptr<const PartnerBlame> blame = blame_;
   TRY(const bool is_blamed, blame->exists(std::bind_front(&Lead::ask_for_blame, this)));
-  if (is_blamed) {
-    blames_partner_ = true;
+  blames_partner_ |= is_blamed;
+  // A hold can be older than the pairing.
+  if (is_blamed || (was_held && standing_.verdict() != PartnerVerdict::must_wait))
     (void)hold_back();
-  }
   if (is_declared || was_restrained || demands != demands_) return Void{};
   blames_partner_ = false;
   TRY(const name_votes::OpenRecords records, name_votes::ask_for_open_records(brick_));

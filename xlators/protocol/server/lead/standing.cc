@@ -88,6 +88,7 @@ void Standing::record_pause() {
 void Standing::unpair() {
   mark_ = {};
   is_current_ = true;
+  verdict_ = PartnerVerdict::undecided;
   is_partner_waiting_ = false;
   offer_ = 0;
   received_ = {};
