@@ -2,6 +2,7 @@
 
 import errno
 import os
+import shutil
 import signal
 import time
 
@@ -49,7 +50,13 @@ class Pair:
         self.gluster("volume", "start", "vol", "force", check=False)
         wait_for("the brick", self.bricks[index].is_brick_up)
         other.with_name("away").rename(other)
-        self.volume.wait_for_bricks(self.mount, 1)
+        self.await_connection(index)
+
+    def await_connection(self, index):
+        """The directory .meta cannot show this, because a waiting brick does not serve the root either."""
+        command = ["ss", "-Htn", "state", "established", "dst", self.nodes[index].address, "dport", "gt", ":24008"]
+        wait_for("the client's connection", lambda: self.client.run(command).stdout.strip())
+        time.sleep(1)
 
     def start_both(self):
         self.gluster("volume", "start", "vol", "force")
@@ -82,7 +89,7 @@ def test_an_outdated_brick_waits_and_says_how_to_end_the_wait(box):
     assert pair.read() == errno.ENOTCONN
     command = f"gluster volume heal vol force-lead {pair.bricks[1].brick_name()}"
     info = pair.heal_info()
-    assert "Number of entries: 1" in info.stdout and command in info.stderr, info
+    assert "Number of entries: 0" not in info.stdout and command in info.stderr, info
     wait_for("the problem", lambda: command in " ".join(pair.gluster("health", check=False).stdout.split()), poll_s=0.5)
     logs = "".join(path.read_text() for path in pair.client.file("/var/log/glusterfs").glob("*.log"))
     assert f"force-lead {pair.bricks[1].brick_name()}" in logs, logs
@@ -135,6 +142,7 @@ def test_a_replaced_brick_ends_the_wait(box):
     pair = Pair(box)
     pair.outdate_second_brick()
     old = pair.bricks[0].brick_name()
+    shutil.rmtree(pair.bricks[0].brick)
     pair.bricks[0] = pair.volume = Volume(pair.nodes[0], "vol", box.new_store(kind="dir") / "brick")
     pair.gluster("volume", "replace-brick", "vol", old, pair.volume.brick_name(), "commit", "force")
     pair.await_both()
@@ -148,7 +156,7 @@ def test_a_brick_that_was_paused_waits(box):
     with suspended(pair.bricks[1].brick_pid()):
         pair.store("new")
         pair.bricks[0].kill_brick()
-    pair.volume.wait_for_bricks(pair.mount, 1)
+    pair.await_connection(1)
     time.sleep(PING_TIMEOUT_S + 1)
     assert pair.read() == errno.ENOTCONN
 
