@@ -261,6 +261,7 @@ def test_heal_and_split_brain(box):
     wait_for_file(site, "server2", "/srv/disk1/data/more.txt", "more\n")
 
     do(site, "server1", "gluster volume create pair replica 2 server{1,2}:/srv/disk1/pair")
+    do(site, "server1", "gluster volume set pair cluster.quorum-type none")
     do(site, "server1", "gluster volume start pair")
     mount_further_volume(site, "pair")
     do(site, "client1", "echo outline > /mnt/pair/report.txt")
