@@ -83,6 +83,7 @@ def test_fragments_without_a_gfid_are_healed(box):
 def test_the_split_brain_command_names_what_keeps_a_directory_listed(box):
     volume, mount = mounted(box, ("replica", "2"), 2)
     volume.set("cluster.self-heal-daemon", "off")
+    volume.set("cluster.quorum-type", "none")
     (mount / "d").mkdir()
     volume.kill_brick(index=0)
     (mount / "d/twin").mkdir()

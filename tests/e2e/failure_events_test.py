@@ -120,7 +120,8 @@ def test_snapshots_report_their_limits_and_failures(box):
 @timeout(180)
 def test_a_split_brain_of_a_name_describes_both_objects(box):
     node = box.node()
-    volume = Volume.create(node, form=("replica", "2"), bricks=2, options=[("cluster.self-heal-daemon", "off")])
+    options = [("cluster.self-heal-daemon", "off"), ("cluster.quorum-type", "none")]
+    volume = Volume.create(node, form=("replica", "2"), bricks=2, options=options)
     for index in (0, 1):
         volume.kill_brick(index=index)
         mount = node.mount(node, "vol", name=f"side{index}")

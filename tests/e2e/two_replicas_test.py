@@ -99,6 +99,18 @@ def test_an_outdated_brick_waits_and_says_how_to_end_the_wait(box):
 
 
 @timeout(200)
+def test_a_mount_of_a_waiting_brick_succeeds_and_works_once_the_other_is_back(box):
+    pair = Pair(box)
+    (pair.mount / "last").mkdir()  # the brick dies before it has stored the outcome of this change
+    pair.outdate_second_brick()
+    pair.mount.unmount()
+    pair.mount = pair.client.mount(pair.nodes[1], "vol")
+    assert pair.read() == errno.ENOTCONN
+    pair.start_both()
+    assert pair.read() == "new" and (pair.mount / "last").is_dir()
+
+
+@timeout(200)
 def test_the_survivor_serves_alone_after_its_own_restart(box):
     pair = Pair(box)
     for lost, signum in ((0, signal.SIGTERM), (1, signal.SIGKILL)):

@@ -32,7 +32,9 @@ class Group : public ChildGroup {
   /// As Quorum::is_met(), but first requests the vote if that is needed. Call it before and after
   /// the other child is blamed. Suspends only with a voter.
   bool seek_quorum(ChildSet children);
-  /// As above, for a request that concerns only this object. See InodeState::sole_holder.
+  /// Whether the only child that is up waits for its partner. Suspends as seek_quorum().
+  bool is_waiting() { return voter_ == &lead_ && up().size() == 1 && !seek_quorum(up()); }
+  /// As seek_quorum(), for a request that concerns only this object. See InodeState::sole_holder.
   bool seek_quorum(ChildSet children, Inode& object) {
     return is_sole_holder(children, object) || seek_quorum(children);
   }

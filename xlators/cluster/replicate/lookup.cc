@@ -159,6 +159,9 @@ Answers<Lookup> Replicate::send_lookup(Call& call, const Lookup& op) {
   request.xdata.set_uint(keys::entrylk_count, 0);
   request.xdata.set_uint(keys::parent_entrylk, 0);
   if (group_.options().metadata_heal) request.xdata.set_int(keys::list_xattr, 1);
+  // A mount needs the root, although a waiting brick cannot decide the changes of names in it.
+  if (op.loc.inode && op.loc.inode->is_root() && group_.is_waiting())
+    request.xdata.set_int(name_votes::undecided_key, 1);
   const Sessions sessions = group_.sessions();
   const Nanos asked_at = lane().now();
   const Gfid removed = request.xdata.get_gfid(compound_keys::before_rmdir).value_or(Gfid::null());

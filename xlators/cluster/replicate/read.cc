@@ -7,6 +7,18 @@
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
+
+/// The kernel never looks up the root, so a stat of it starts the heals that a lookup would.
+/// Returns the child that must answer although it waits for its partner, because the stat of a new
+/// mount must succeed. Suspends.
+std::optional<std::size_t> Replicate::before_root_stat(Call& call) {
+  if (group_.is_waiting() && !group_.up().empty()) return group_.up().front();
+  const InodePtr root = inodes().root();
+  if (options_.entry_heal || options_.metadata_heal)
+    if (const auto seen = replicas_.look(call, root)) heal_if_wanted(call, root, *seen);
+  return std::nullopt;
+}
+
 /// cost  1 round trip; 1 more if the good replicas are not cached. Suspends.
 template <InodeRead F>
 Result<typename F::Reply> Replicate::read(Call& call, F& op) {
@@ -14,10 +26,9 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
   if (!inode) return raise(Errno::inval, "the request has no inode, fd or parent directory");
   const GoodReplicas::Presumption presumed = presume(op);
   constexpr ChangeType type = ReadsData<F> ? ChangeType::data : ChangeType::metadata;
-  // The kernel never looks up the root, so a stat of it starts the heals that a lookup would.
   if constexpr (std::same_as<F, Stat>)
-    if (inode->is_root() && (options_.entry_heal || options_.metadata_heal))
-      if (const auto seen = replicas_.look(call, inode)) heal_if_wanted(call, inode, *seen);
+    if (const auto waiting = inode->is_root() ? before_root_stat(call) : std::nullopt)
+      return group_.wind(*waiting, call, op);
   if constexpr (std::same_as<F, Fstat>) {
     if (op.xdata.contains(cluster::after_lock_key)) replicas_.forget(*inode);
     if (op.xdata.erase(cluster::await_changes_key)) TRY_VOID(await_changes(call, op.fd));

@@ -126,6 +126,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
         return NameAttempt::repeat_if_overruled(op.xdata, attempt);
     return reply;
   }
+  std::optional<std::size_t> before_root_stat(Call& call);
   template <InodeRead F>
   Result<typename F::Reply> read(Call& call, F& op);
   template <class F>
