@@ -156,7 +156,11 @@ std::optional<OptionMap> name_records_options(const XlatorSpec&, const GraphSpec
                                               const Arguments&) {
   const XlatorSpec* posix = find_type(spec, "storage/posix");
   if (!posix || !posix->options.contains("directory")) return {};
-  return OptionMap{{"directory", posix->options.at("directory")}};
+  OptionMap options{{"directory", posix->options.at("directory")}};
+  if (const XlatorSpec* trash = find_type(spec, "features/trash");
+      trash && trash->options.contains("trash"))
+    options["trash"] = trash->options.at("trash");
+  return options;
 }
 
 /// A mount that bypasses the page cache wants every read to reach the bricks.

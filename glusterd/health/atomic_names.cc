@@ -16,18 +16,18 @@ std::string why_names_are_not_atomic(const Volume& volume, const std::vector<Poo
   };
   if (!volume.thin_arbiters.empty()) return "the volume has a thin arbiter";
   if (!is_on("cluster.atomic-names")) return "cluster.atomic-names is off";
-  if (is_on("features.trash")) return "features.trash is on";
   if (2 * write_quorum(volume) <= std::ssize(set))
     return "cluster.quorum-type does not require a majority of the replicas";
+  const char* const release = is_on("features.trash") ? "0.5.0" : "0.4.0";
   std::string older_client;
   for (const Brick& brick : set) {
     const BrickReport report = find_brick_report(members, volume, brick);
     if (report.state == "online" && !report.keeps_name_records)
-      return fmt::format("brick {} runs a release before 0.4.0", brick_name(brick));
+      return fmt::format("brick {} runs a release before {}", brick_name(brick), release);
     if (!report.older_clients.empty()) older_client = report.older_clients.front();
   }
   if (older_client.empty()) return "";
-  return fmt::format("a {} runs GlusterFS or a release before 0.4.0", older_client);
+  return fmt::format("a {} runs GlusterFS or a release before {}", older_client, release);
 }
 
 }  // namespace ashlar::glusterd

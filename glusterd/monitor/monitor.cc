@@ -15,6 +15,8 @@
 #include "glusterd/monitor/node_metrics.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/monitoring/traffic_json.h"
+#include "volfiles/option_value.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -44,7 +46,11 @@ void ask_for_name_records(Services& services, BrickFacts& brick) {
   const Result<Json> answer =
       ask_brick(services, brick, msg::brick_status, {{"what", "name-records"}}, disk_timeout);
   brick.is_responsive = answer || answer.error() != Errno::timedout;
-  brick.keeps_name_records = answer && answer->contains("older_clients");
+  const VolumeRecord* record = services.cluster.state().find(brick.volume);
+  const bool has_trash =
+      record != nullptr && parse_boolean(effective_value(record->volume, "features.trash")) == true;
+  brick.keeps_name_records = answer && answer->contains("older_clients") &&
+                             (!has_trash || flag_in(*answer, "undoes_trash"));
   if (!answer) return;  // a brick of an earlier release does not know the request
   for (const Json& client : list_in(*answer, "older_clients"))
     brick.older_clients.push_back(describe_client(client));

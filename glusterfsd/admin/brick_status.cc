@@ -86,7 +86,7 @@ Result<Json> older_clients_json(Graph& graph) {
   Json clients = Json::array();
   for (const std::string& uid : name_votes::find<Ids>(reply.xdata).value_or(Ids()))
     clients.push_back({{"uid", uid}});
-  return Json{{"older_clients", std::move(clients)}};
+  return Json{{"older_clients", std::move(clients)}, {"undoes_trash", true}};
 }
 
 Json memory_json() {

@@ -21,4 +21,8 @@ inline constexpr KeyName file_key{"ashlar.trash-file"};
 /// would tell that copy from the others. The brick gets theirs by heal.
 inline constexpr KeyName stale_key{"ashlar.trash-stale"};
 
+/// In name_votes::hello_ipc: the client asks for records of names although the trash is on. In the
+/// reply: a rollback on this brick also undoes a move to the trash.
+inline constexpr KeyName records_key{"ashlar.names.with-trash"};
+
 }  // namespace ashlar::trash

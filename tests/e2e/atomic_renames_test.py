@@ -243,6 +243,8 @@ def test_health_says_why_renames_are_not_atomic(box):
     assert f"pid {older.client_pid()} " in reason()
     older.unmount()
     wait_for("the bricks to notice the unmount", lambda: reason() is None)
-    for key, value in ("cluster.quorum-type", "none"), ("features.trash", "on"), ("cluster.atomic-names", "off"):
+    volume.set("features.trash", "on")
+    assert reason() is None
+    for key, value in ("cluster.quorum-type", "none"), ("cluster.atomic-names", "off"):
         volume.set(key, value)
         assert f"not atomic in volume vol, because {key} " in node.gluster("health", check=False).stdout

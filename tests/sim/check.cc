@@ -11,6 +11,7 @@
 #include "core/reached.h"
 #include "protocol/recycle.h"
 #include "tests/sim/copies.h"
+#include "tests/sim/history.h"
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/distribute/layout/layout.h"
 #include "xlators/cluster/distribute/layout/name_rules.h"
@@ -25,9 +26,12 @@ std::string summary(const std::string& data) {
 /// Where replicate sets aside what was renamed while a brick was away.
 bool is_internal(const std::string& path) { return path.starts_with(".glusterfs-anonymous-inode"); }
 
-/// The directories of VolumeChecker and of the volume check.
+/// Each brick fills its trash without regard to layouts.
+bool is_in_trash(const std::string& path) { return path.starts_with(".trashcan"); }
+
+/// The directories of VolumeChecker, of the volume check and of the trash.
 bool is_outside_model(const std::string& path) {
-  return path.starts_with("planted") || path.starts_with("lost+found");
+  return path.starts_with("planted") || path.starts_with("lost+found") || is_in_trash(path);
 }
 
 class Check {
@@ -90,7 +94,7 @@ class Check {
       // The next use of a name repairs it, and no client has used the names in the recycle bin. The repair
       // finds a piece under any name, and creates the directory or empty piece that a failure has left out.
       const bool is_repairable =
-          path.starts_with(recycle::root_name) &&
+          (path.starts_with(recycle::root_name) || is_in_trash(path)) &&
           (copy.is_dir || copy.data.empty() || std::ranges::any_of(bricks_[brick], is_piece));
       if (!is_repairable) wrong("{} is not on brick {}", path, brick);
     }
@@ -276,6 +280,16 @@ class Check {
   const distribute::NameRules rules_;
 };
 
+/// No index lists what a brick has missed in the trash. The daemon crawls the trash when it starts,
+/// as it does for `volume heal`.
+void heal_trash(Cluster& cluster) {
+  const std::shared_ptr<Process> daemon = cluster.daemon();
+  if (!cluster.shape().has_trash || !daemon) return;
+  cluster.crash(*daemon);
+  this_fiber::sleep_for(std::chrono::minutes(1));
+  if (!settle(cluster)) cluster.trace().wrong("the heal of the trash does not finish");
+}
+
 }  // namespace
 
 void check_left(Cluster& cluster, std::size_t group,
@@ -336,6 +350,7 @@ void check_no_salvage(Cluster& cluster) {
 }
 
 void check_copies(Cluster& cluster) {
+  heal_trash(cluster);
   Check check(cluster);
   for (const std::size_t brick : cluster.volume().bricks())
     if (cluster.shape().has_redundancy()) check.replica(brick);
@@ -343,6 +358,7 @@ void check_copies(Cluster& cluster) {
 }
 
 void check_bricks(Cluster& cluster, const std::set<std::string>& seen) {
+  heal_trash(cluster);
   Check check(cluster);
   for (const std::size_t brick : cluster.volume().bricks()) {
     check.leftovers(brick);

@@ -33,7 +33,8 @@ Copy copy_at(const std::string& path) {
     if (is_counter && value.find_first_not_of('\0') == std::string::npos) continue;
     if (name == "trusted.glusterfs.mdata" || name == "trusted.glusterfs.volume-id" ||
         name == "trusted.ashlar.posix-locks" || name == "trusted.ec.synced" ||
-        name == "trusted.ec.left-behind" || name == "trusted.glusterfs.sums.stime")
+        name == "trusted.ec.left-behind" || name == "trusted.glusterfs.sums.stime" ||
+        name.starts_with("trusted.pgfid."))
       continue;  // each brick's own
     if (name == "trusted.gfid") copy.gfid = hex(value);
     // A file that has moved may keep the xattr, when who moved it died at the end.

@@ -49,6 +49,8 @@ PROGRAMS = {
                       "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
     "names-sweep": (CLUSTER_SIM, "--volume disperse3,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a,create d/b:rename d/a d/b:client'"),
+    "trash-sweep": (CLUSTER_SIM, "--volume replica3,trash,caches,read,defaults "
+                    "--sweep 'mkdir d,create d/a:unlink d/a:client'"),
     # For a fault that random histories do not show.
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",

@@ -112,6 +112,8 @@ constexpr std::array features = {
             [](const Shape& shape) {
               return uses_model(shape) && shape.has_final_names() && shape.replica > 2;
             }},
+    Feature{"trash", &Shape::has_trash, 15,
+            [](const Shape& shape) { return !shape.has_write_delegations; }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -49,6 +49,7 @@ struct Shape {
   bool has_read_delegations = false;
   bool has_write_delegations = false;
   bool has_bin = false;      ///< Clients keep what they delete in the recycle bin.
+  bool has_trash = false;    ///< Bricks keep deleted and truncated files in the trash.
   bool has_quota = false;    ///< Bricks account for usage. There are no limits.
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_bitrot = false;

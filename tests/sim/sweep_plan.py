@@ -42,6 +42,7 @@ OPERATIONS = OF_ANY_VOLUME | ACROSS_SUBVOLUMES
 FEATURES = {
     "shard": ("create", "unlink", "replace", "write", "append", "truncate"),
     "bin": ("unlink", "unlink-link", "unlink-across"),
+    "trash": ("unlink", "unlink-link", "replace", "truncate", "unlink-across"),
     "write": ("create", "mkdir", "symlink", "unlink", "rmdir", "replace", "chmod", "replace-across"),
 }
 
@@ -83,7 +84,7 @@ class Series(NamedTuple):
 
     def has_records(self) -> bool:
         """Returns whether the operation must leave the records of features/name-records."""
-        return self.volume in CLASSIC and self.operation in OF_NAMES
+        return self.volume.removesuffix(",trash") in CLASSIC and self.operation in OF_NAMES
 
     def text(self) -> str:
         """Returns the value of the simulator's --sweep."""

@@ -86,6 +86,7 @@ void Volume::set_features() {
     options["features.shard-block-size"] = std::to_string(shard_bytes);
   }
   if (shape_.has_bin) options["features.recycle-days"] = "1";
+  if (shape_.has_trash) options["features.trash"] = "on";
   if (shape_.has_journal) options["changelog.changelog"] = "on";
   if (shape_.has_bitrot) options["features.bitrot"] = "on";
   if (shape_.has_quota) {

@@ -35,8 +35,6 @@ struct Options {
   std::uint32_t stripe_cache = 4;
   std::uint32_t quorum_count = 0;
 
-  /// A brick cannot roll back a move to its trash.
-  bool records_names() const { return has_atomic_names && !has_trash; }
 
   static constexpr auto keys = std::tuple{
       key("redundancy", &Options::redundancy, "Bricks that may be lost").range(1, 15),

@@ -64,8 +64,6 @@ struct Options {
     return on && *on;
   }
 
-  /// A brick cannot roll back a move to its trash.
-  bool records_names() const { return has_atomic_names && !has_trash; }
 
   static constexpr auto keys = std::tuple{
       key("read-subvolume", &Options::read_subvolume,

@@ -53,6 +53,8 @@ Result<Undo> LocalNames::prepare_undo(Effect effect) const {
   if (old.is_dir()) {
     TRY(undo.directory, save_directory(old));
   }
+  if (old.is_regular() && old.nlink == 1 && !effect.source && effect.after.is_null())
+    undo.deleted_mode = old.mode;
   undo.effect = std::move(effect);
   return undo;
 }
@@ -87,7 +89,8 @@ Result<Void> LocalNames::roll_back(const Undo& undo, const ClientPtr& owner) con
   if (!found.gfid.is_null() && found.gfid == effect.after)
     TRY_VOID(withdraw(call, effect, std::exchange(found, {})));
   if (undo.directory) TRY_VOID(restore_directory(call, effect, *undo.directory));
-  if (undo.removes_file() && found.gfid.is_null()) TRY_VOID(restore_file(call, effect));
+  if (undo.removes_file() && found.gfid.is_null()) TRY_VOID(restore_file(call, undo));
+  if (undo.deleted_mode) TRY_VOID(restore_mode(call, effect, *undo.deleted_mode));
   if (undo.removes_file()) mark_ctime(call, effect.before);
   if (!effect.after.is_null() && effect.created_type == 0) mark_ctime(call, effect.after);
   return Void{};
@@ -113,21 +116,35 @@ Result<Void> LocalNames::withdraw(Call call, const Effect& effect, const Iatt& o
   } else {
     Unlink op{.loc = loc};
     salvage::exempt(op.xdata);  // no client has seen this name
+    op.xdata.set_int(change_key, 0);
     TRY_VOID(send_to(graph, std::move(op), std::move(call)));
   }
   return Void{};
 }
 
 /// A brick without a free block deletes even a held file.
-Result<Void> LocalNames::restore_file(Call call, const Effect& effect) const {
-  const Link link{.from = Loc::of(owner_.inodes().intern(effect.before)),
-                  .to = loc_of(effect.name)};
+Result<Void> LocalNames::restore_file(Call call, const Undo& undo) const {
+  const Effect& effect = undo.effect;
+  Link link{.from = Loc::of(owner_.inodes().intern(effect.before)), .to = loc_of(effect.name)};
+  if (undo.deleted_mode) link.xdata.set_int(change_key, 0);
   TRY(const auto linked, unless_gone(send_to(*owner_.children().front(), link, std::move(call))));
   if (linked)
     reached("name records: a removed file is restored");
   else
     Log(owner_.name())
         .warning("{}: the file was not kept, so self-heal must restore it", describe(link.to));
+  return Void{};
+}
+
+Result<Void> LocalNames::restore_mode(Call call, const Effect& effect, std::uint32_t saved) const {
+  constexpr std::uint32_t hidden_bits = S_IRWXG | S_IRWXO;
+  TRY(const Iatt file, look_up(effect.name));
+  if (file.gfid != effect.before || (file.mode & hidden_bits) != 0 || (saved & hidden_bits) == 0)
+    return Void{};
+  const Setattr open_up{.loc = Loc::of(owner_.inodes().intern(file)),
+                        .stbuf = {.mode = file.mode | (saved & hidden_bits)},
+                        .valid = setattr_valid::mode};
+  TRY_VOID(send_to(*owner_.children().front(), open_up, std::move(call)));
   return Void{};
 }
 

@@ -29,7 +29,8 @@ class LocalNames {
   Result<SavedDirectory> save_directory(const Iatt& stat) const;
   Result<Void> withdraw(Call call, const Effect& effect, const Iatt& object) const;
   void mark_ctime(Call call, const Gfid& object) const;
-  Result<Void> restore_file(Call call, const Effect& effect) const;
+  Result<Void> restore_file(Call call, const Undo& undo) const;
+  Result<Void> restore_mode(Call call, const Effect& effect, std::uint32_t saved) const;
   Result<Void> restore_directory(Call call, const Effect& effect,
                                  const SavedDirectory& saved) const;
 

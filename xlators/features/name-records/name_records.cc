@@ -11,6 +11,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
+#include "protocol/names/trash_directory.h"
 #include "xlators/features/name-records/record_table.h"
 #include "xlators/features/name-records/snapshot_hold.h"
 
@@ -70,6 +71,16 @@ Effect requested_effect(const F& op) {
   }
 }
 
+/// The permissions that a request gives to its object, if it sets any. Those of an ACL count as 0.
+template <class F>
+std::optional<std::uint32_t> mode_set_by(const F& op) {
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (op.valid & setattr_valid::mode) return op.stbuf.mode;
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>)
+    if (op.dict.contains(keys::acl_access)) return 0;
+  return std::nullopt;
+}
+
 /// Whether `next` could succeed or fail because of `earlier`, or keep it from being rolled back.
 bool depends_on(const Undo& next, const Undo& earlier) {
   const Effect& effect = next.effect;
@@ -90,8 +101,10 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
  public:
   struct Options {
     std::string directory;
+    bool has_trash = false;
     static constexpr auto keys =
-        std::tuple{key("directory", &Options::directory, "The directory of the brick")};
+        std::tuple{key("directory", &Options::directory, "The directory of the brick"),
+                   key("trash", &Options::has_trash, "The brick keeps deleted files in its trash")};
   };
   NameRecords(Setup setup, Options options)
       : EveryFopXlator(std::move(setup)), options_(std::move(options)) {}
@@ -100,9 +113,15 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
     TRY_VOID(table_.load(options_.directory));
     return names_.control_held(held_files::purge_ipc);
   }
+  Result<Void> reconfigure(const OptionMap& map) override {
+    TRY(const Options fresh, load_options<Options>(map, name()));
+    options_.has_trash = fresh.has_trash;
+    return Void{};
+  }
   void client_gone(Client& client) override {
     table_.end_session(client);
     older_clients_.erase(&client);
+    clients_without_trash_.erase(&client);
   }
   void dump(StateDump& out) const override {
     out.section("xlator.features.name-records." + name());
@@ -123,6 +142,12 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
         static_cast<std::uint64_t>(op.xdata.get_int(rejections_key).value_or(0));
     op.xdata.erase(rejections_key);
     const Request request{call, rejections};
+    // The trash mirrors the path of a file. It could otherwise take the name to which a rollback
+    // must return one of its directories, or mirror a path that the other bricks never have.
+    if (AnyOf<F, Unlink, Truncate, Ftruncate> && options_.has_trash)
+      TRY_VOID(await(request, Access::to_object, [](const Undo& undo, bool has_owner) {
+        return !has_owner && undo.moves_directory;
+      }));
     if constexpr (EntryWriteOrPut<F>)
       return change(request, op);
     else if constexpr (AnyOf<F, Readdir, Readdirp>)
@@ -166,9 +191,11 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Result<Lookup::Reply> serve(const Request& request, Lookup& op);
   Result<Ipc::Reply> serve(const Request& request, Ipc& op);
 
-  const Options options_;
+  Options options_;
   /// The clients that have looked something up without a session.
   std::map<Client*, ClientPtr> older_clients_;
+  /// The clients of release 0.4.0, which ask for no records while the trash is on.
+  std::map<Client*, ClientPtr> clients_without_trash_;
   std::uint64_t attribute_changes_ = 0;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
@@ -180,6 +207,8 @@ Ipc::Reply NameRecords::list_older_clients() const {
   std::vector<std::string> ids;
   for (const ClientPtr& client : older_clients_ | std::views::values)
     if (ids.size() < clients_max && !table_.has_session(client)) ids.emplace_back(client->uid());
+  for (const ClientPtr& client : clients_without_trash_ | std::views::values)
+    if (ids.size() < clients_max && options_.has_trash) ids.emplace_back(client->uid());
   Ipc::Reply reply;
   reply.xdata.set_bytes(message_key, encode(ids));
   return reply;
@@ -341,8 +370,12 @@ Result<typename F::Reply> NameRecords::change(const Request& request, F& op) {
   TRY(const RecordPtr record, admit(request, op.xdata, requested_effect(op)));
   if (!record) return next(call, op);
   const Effect& effect = record->undo->effect;
-  const Result<Void> saved =
-      attribute_changes_ == changes_before ? Void{} : table_.save_attributes(effect.before);
+  const auto save_again = [&]() -> Result<Void> {
+    if (!record->undo->deleted_mode) return table_.save_attributes(effect.before);
+    TRY(const Iatt file, names_.look_up(effect.name));
+    return table_.save_mode(file.gfid, file.mode);
+  };
+  const Result<Void> saved = attribute_changes_ == changes_before ? Void{} : save_again();
   Result<typename F::Reply> reply = saved ? next(call, op) : std::unexpected(saved.error());
   // A fop can fail after its change, and a CREATE can succeed by opening the existing file.
   const bool is_certain = reply && (effect.created_type == 0 || effect.before.is_null());
@@ -358,8 +391,10 @@ Result<typename F::Reply> NameRecords::change_attributes(const Request& request,
   const Inode* inode = target_inode(op);
   const Gfid object = inode != nullptr ? inode->gfid() : Gfid::null();
   const bool may_be_directory = inode != nullptr && inode->type() != S_IFREG;
+  const std::optional<std::uint32_t> mode = mode_set_by(op);
   Result<typename F::Reply> reply = serve(request, op);
   ++attribute_changes_;
+  if (reply && mode) TRY_VOID(table_.save_mode(object, *mode));
   if (reply) TRY_VOID(table_.save_attributes(object));
   // A start would take a removal that has ended for pending, and restore the old attributes.
   if (reply && may_be_directory) TRY_VOID(table_.flush());
@@ -437,6 +472,9 @@ Result<Ipc::Reply> NameRecords::serve(const Request& request, Ipc& op) {
   Ipc::Reply reply;
   if (op.op == hello_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.session_of(call.client)));
+    reply.xdata.set_int(trash::records_key, 1);
+    if (!op.xdata.contains(trash::records_key))
+      clients_without_trash_.try_emplace(call.client.get(), call.client);
   } else if (op.op == list_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.without_owner()));
   } else if (op.op == progress_ipc) {

@@ -25,6 +25,9 @@ struct Undo {
   Effect effect;
   std::optional<SavedDirectory> directory;
   bool moves_directory = false;  ///< To another parent. Two such moves can form a cycle.
+  /// The mode of a regular file whose only name is unlinked. The trash may keep that file, and may
+  /// take away its permissions for group and others.
+  std::optional<std::uint32_t> deleted_mode;
 
   bool removes_file() const { return !effect.before.is_null() && !directory; }
   bool has_name(const Name& name) const { return effect.name == name || effect.source == name; }
@@ -64,7 +67,12 @@ void fields(auto& io, Is<SavedDirectory> auto& it) {
   io(it.stat.mode, it.stat.uid, it.stat.gid, it.stat.atime, it.stat.mtime, it.stat.ctime,
      it.xattrs);
 }
-void fields(auto& io, Is<Undo> auto& it) { io(it.effect, it.directory, it.moves_directory); }
+void fields(auto& io, Is<Undo> auto& it) {
+  io(it.effect, it.directory, it.moves_directory);
+  if constexpr (requires { io.has_more(); })
+    if (!io.has_more()) return;  // a record of release 0.4.0 ends here
+  io(it.deleted_mode);
+}
 void fields(auto& io, Is<Record> auto& it) {
   io(it.change, it.promised, it.vote, it.outcome, it.undo);
 }

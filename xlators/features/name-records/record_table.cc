@@ -209,6 +209,17 @@ Result<Void> RecordTable::save_attributes(const Gfid& object) {
   return file_.flush();
 }
 
+Result<Void> RecordTable::save_mode(const Gfid& file, std::uint32_t mode) {
+  const auto found = std::ranges::find_if(pending_, [&](const auto& one) {
+    return one.second->undo->deleted_mode && one.second->undo->effect.before == file;
+  });
+  if (found == pending_.end()) return Void{};
+  const RecordPtr record = found->second;
+  record->undo->deleted_mode = mode;
+  store(record);
+  return file_.flush();
+}
+
 // --- The outcome --------------------------------------------------------------------------------
 
 Result<Answer> RecordTable::answer(const ClientPtr& client, const Proposal& proposal) {

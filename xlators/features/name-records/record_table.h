@@ -37,6 +37,8 @@ class RecordTable {
   /// Call this after a change of attributes, which the rollback of the object's removal must keep.
   /// errors  stale: the removal has overtaken that change
   Result<Void> save_attributes(const Gfid& object);
+  /// The same for a file that has got this mode from a client; see Undo::deleted_mode.
+  Result<Void> save_mode(const Gfid& file, std::uint32_t mode);
 
   /// errors  perm: the client is read-only, and the change is not its own
   Result<Answer> answer(const ClientPtr& client, const Proposal& proposal);

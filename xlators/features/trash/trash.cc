@@ -6,9 +6,13 @@
 #include <algorithm>
 #include <array>
 
+#include "core/invariant.h"
+#include "core/reached.h"
 #include "names.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/entry_keys.h"
+#include "protocol/fops/gone.h"
+#include "protocol/names/name_votes.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
@@ -41,6 +45,11 @@ Call own_call(const Call& call) {
   own.groups.clear();
   own.pid = pids::trash;
   return own;
+}
+
+/// features/name-records removes this key from the requests of clients, and adds it to its own.
+bool is_rollback(const Call& call, const Dict& xdata) {
+  return call.pid == pids::self_heal && xdata.get_int(name_votes::change_key) == 0;
 }
 
 }  // namespace
@@ -229,19 +238,25 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   TRY(Loc target, free_name(own, place.directory, loc.name, call.time));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
               .to = std::move(target)};
-  if (place.is_exposed && file.stat.is_regular()) {
-    Setattr hide{.loc = Loc::of(move.from.inode),
-                 .stbuf = {.mode = file.stat.mode & ~077U},
-                 .valid = setattr_valid::mode};
-    TRY_VOID(next(own, hide));
-  }
-  TRY(Rename::Reply moved, next(own, move));
+  const auto set_mode = [&](std::uint32_t mode) -> Result<Void> {
+    Setattr change{
+        .loc = Loc::of(move.from.inode), .stbuf = {.mode = mode}, .valid = setattr_valid::mode};
+    if (place.is_exposed) TRY_VOID(next(own, change));
+    return Void{};
+  };
+  TRY_VOID(set_mode(file.stat.mode & ~077U));
+  Rename attempt = move;
+  Result<Rename::Reply> renamed = next(own, attempt);
+  if (!renamed) TRY_VOID(set_mode(file.stat.mode));  // the unlink may fail too
+  TRY(const Rename::Reply moved, std::move(renamed));
+  reached("trash: a deleted file is kept");
   report_change(place.directory->gfid());
   return Unlink::Reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
 }
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
-  if (concerns(call) && op.loc.parent && op.loc.is_named() && !recycle::is_bin(op.loc.pargfid())) {
+  if (concerns(call) && op.loc.parent && op.loc.is_named() && !recycle::is_bin(op.loc.pargfid()) &&
+      !is_rollback(call, op.xdata)) {
     Result<std::optional<Unlink::Reply>> moved = move_to_trash(call, op);
     if (moved && *moved) return std::move(**moved);
     if (!moved && moved.error() != Errno::noent)
@@ -249,6 +264,39 @@ Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
                    describe(moved.error()));
   }
   return next(call, op);
+}
+
+Result<std::optional<Loc>> Trash::name_in_trash(Call& own, const InodePtr& file) {
+  Stat ask{.loc = Loc::of(file)};
+  TRY(const auto found, unless_gone(next(own, ask)));
+  if (!found || found->stat.nlink != 1) return std::nullopt;
+  const Result<std::string> path = path_of(own, file);
+  if (!path && path.error() == Errno::nodata) return std::nullopt;
+  if (!path) return std::unexpected(path.error());
+  if (!trash::is_within(*path, options_.folder.text)) return std::nullopt;
+  Loc loc = Loc::of(inodes().root());
+  for (const std::string_view name : trash::components(*path)) {
+    Lookup look{.loc = Loc::of(loc.inode, name)};
+    TRY(const auto entry, unless_gone(next(own, look)));
+    if (!entry) return std::nullopt;
+    loc = Loc::of(loc.inode, name, inodes().intern(entry->stat));
+  }
+  return loc.gfid() == file->gfid() ? std::optional(std::move(loc)) : std::nullopt;
+}
+
+/// The rollback of an unlink takes the file out of the trash, even if that is switched off by now.
+Result<Link::Reply> Trash::fop(Call& call, Link& op) {
+  if (!is_rollback(call, op.xdata)) return next(call, op);
+  Call own = own_call(call);
+  TRY(const std::optional<Loc> kept, name_in_trash(own, op.from.inode));
+  if (!kept) return next(call, op);
+  Rename move{.from = *kept, .to = op.to};
+  TRY(const Rename::Reply moved, next(own, move));
+  invariant(moved.stat.nlink == 1, "a rollback leaves no name of the file in the trash");
+  reached("trash: a rollback takes a file out of the trash");
+  report_change(kept->pargfid());
+  return Link::Reply{
+      .stat = moved.stat, .preparent = moved.prenewparent, .postparent = moved.postnewparent};
 }
 
 // Truncating
@@ -299,6 +347,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
     Unlink half{.loc = target};
     static_cast<void>(next(own, half));  // the error of the copy is reported
   }
+  if (copied) reached("trash: a truncated file is kept");
   report_change(place.directory->gfid());
   return copied;
 }

@@ -58,6 +58,7 @@ class Trash final : public Xlator {
 
   using Xlator::fop;
   Result<Unlink::Reply> fop(Call& call, Unlink& op) override;
+  Result<Link::Reply> fop(Call& call, Link& op) override;
   Result<Truncate::Reply> fop(Call& call, Truncate& op) override;
   Result<Ftruncate::Reply> fop(Call& call, Ftruncate& op) override;
   Result<Open::Reply> fop(Call& call, Open& op) override;
@@ -105,6 +106,8 @@ class Trash final : public Xlator {
 
   /// Returns nothing if the file is not to be kept.
   Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Unlink& op);
+  /// Returns the only name of a file if that is in the trash. Suspends.
+  Result<std::optional<Loc>> name_in_trash(Call& own, const InodePtr& file);
   Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size,
                          const Dict& xdata);
   Result<Void> copy_data(Call& own, const InodePtr& from, const FdPtr& to, std::uint64_t size);

@@ -28,7 +28,8 @@ class NameAgreement final : public UndecidedNames {
   /// Sets whether the bricks record the changes of this client. Each quorum of such a change must
   /// be a quorum by the Rules. A client that has once recorded changes keeps deciding those that it
   /// meets, because the bricks expect that of its connections.
-  void set_recording(bool is_on);
+  /// has_trash  the bricks must also be able to roll back a move to their trash
+  void set_recording(bool is_on, bool has_trash);
   /// Makes this process decide and remove the records that other clients have left behind.
   void start_collecting();
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
@@ -49,6 +50,7 @@ class NameAgreement final : public UndecidedNames {
     name_votes::Session session;   ///< Zero if the brick keeps no records.
     std::vector<name_votes::Decision> unsent;
     bool is_read_only = false;  ///< The brick has denied the last proposal.
+    bool undoes_trash = false;  ///< See trash::records_key.
   };
   /// An own change whose outcome the bricks have yet to confirm.
   struct Ended {
@@ -58,10 +60,11 @@ class NameAgreement final : public UndecidedNames {
 
   // name_agreement.cc
   template <class Message>
-  Result<Ipc::Reply> send(std::size_t child, std::uint32_t request, const Message& message) {
+  Result<Ipc::Reply> send(std::size_t child, std::uint32_t request, const Message& message,
+                          Dict xdata = {}) {
     if (!group_[child].is_up) return group_.raise(Errno::notconn);
     Call call;
-    Ipc op{.op = request};
+    Ipc op{.op = request, .xdata = std::move(xdata)};
     op.xdata.set_bytes(name_votes::message_key, name_votes::encode(message));
     return group_[child].xlator->fop(call, op);
   }
@@ -86,7 +89,7 @@ class NameAgreement final : public UndecidedNames {
   std::array<Link, children_max> links_;
   std::set<name_votes::ChangeId> settling_;
   Condition changed_;
-  bool is_recording_ = false;
+  bool is_recording_ = false, has_trash_ = false;
   Condition collection_due_;
   bool is_collection_due_ = false;
 
