@@ -18,7 +18,8 @@ inline constexpr KeyName restore_key{"ashlar.trash-restore"};
 inline constexpr KeyName file_key{"ashlar.trash-file"};
 
 /// In a TRUNCATE or FTRUNCATE: the brick's replica is stale, so it must not keep a copy. No blame
-/// would tell that copy from the others. The brick gets theirs by heal.
+/// would tell that copy from the others. The brick gets theirs by heal. Shard sets the key
+/// for the first block of a larger file.
 inline constexpr KeyName stale_key{"ashlar.trash-stale"};
 
 /// In name_votes::hello_ipc: the client asks for records of names although the trash is on. In the

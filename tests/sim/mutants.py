@@ -60,6 +60,7 @@ PROGRAMS = {
                            "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
+    "truncation-tests": ("tests/unit/xlators/features/shard/shard_test", "--gtest_filter=InterruptedTruncation.*"),
     "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
     "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
                       "--gtest_filter=InterruptedChange.*"),

@@ -44,10 +44,6 @@ bool Worker::note_truncation(const Result<PrePostReply>& outcome, const Gfid& gf
               object.content.end(), 0);
     object.blocks = blocks;
   };
-  // Shards are removed one by one, and the size is lowered last (docs/guide/sharding.md, Limits).
-  if (!outcome && cluster_.shape().is_sharded && is_uncertain(outcome.error().code))
-    for (std::size_t i = blocks; i < Object::blocks_max; ++i)
-      domain_->unknown(steps::change(gfid, [=](Object& object) { object.content[i] = 0; }));
   return note(outcome, gfid, steps::change(gfid, how),
               fmt::format("truncate {} to {}", what, blocks));
 }

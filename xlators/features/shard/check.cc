@@ -10,6 +10,7 @@
 
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/trash_directory.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
@@ -232,11 +233,15 @@ Result<fsck::Verdict> ShardCheck::examine_size(const fsck::Examination& request)
   if (request.mode == fsck::Mode::report || !seen->is_valid()) return finding;
   // The copy can take long, so it is made without the lock, which writers need.
   TRY(fsck::Verdict saved, save_excess(*seen, finding));
-  if (request.mode == fsck::Mode::repair || !saved) return saved;
+  // Clients of GlusterFS would expose what a truncation has left, so `repair` removes that too.
+  const bool is_truncated = seen->sizes && seen->sizes->truncations > 0;
+  const bool is_purge = request.mode != fsck::Mode::repair;
+  if (!saved || !(is_purge || is_truncated)) return saved;
   TRY_VOID(send_lock(EntrylkCmd::lock));
   const Result<Void> removed = remove_excess(*seen);
   const Shield shield;
   (void)send_lock(EntrylkCmd::unlock);  // as above
+  if (!is_purge && !removed && removed.error() == Errno::busy) return saved;
   TRY_VOID(removed);
   return saved->repaired(saved->action + ", removed from the file");
 }
@@ -315,8 +320,8 @@ Result<fsck::Verdict> ShardCheck::save_excess(const Survey& file, fsck::Finding 
   return finding;
 }
 
-/// A write that has not raised the size yet would be lost, so only `purge` does this. The caller
-/// holds the size lock.
+/// A write that has not raised the size yet would be lost, so this refuses a file that is in use.
+/// The caller holds the size lock.
 Result<Void> ShardCheck::remove_excess(const Survey& seen) {
   std::vector<std::uint64_t> shards;
   for (const Block& block : seen.blocks)
@@ -324,15 +329,22 @@ Result<Void> ShardCheck::remove_excess(const Survey& seen) {
   TRY(const std::optional<Survey> file, survey(seen.base.gfid, shards));
   if (!file || !file->is_same(seen) || file->is_open)
     return fail(Errno::busy, {}, "a client is using the file; repeat the check when it is closed");
+  // A power loss must not undo the truncation once its data is gone.
+  const InodePtr base = owner_.inodes().intern(file->base);
+  TRY_VOID(fsck::send(volume_, call_, Fsync{.fd = Fd::anonymous(base, O_RDWR)}));
   for (const Block& block : file->blocks) {
-    const FdPtr fd = Fd::anonymous(owner_.inodes().intern(block.stat), O_RDWR);
+    Ftruncate cut{.fd = Fd::anonymous(owner_.inodes().intern(block.stat), O_RDWR),
+                  .offset = block.valid_bytes};
+    cut.xdata.set_int(trash::stale_key, 1);
     if (block.index > 0 && block.valid_bytes == 0)
       TRY_VOID(store_.remove(call_, file->base.gfid, block.index, block.index, 1));
     else
-      TRY_VOID(fsck::send(volume_, call_, Ftruncate{.fd = fd, .offset = block.valid_bytes}));
+      TRY_VOID(fsck::send(volume_, call_, std::move(cut)));
   }
-  // This makes clients forget the shards that they have cached.
-  return add_to_sizes(*file, {.truncations = 1});
+  // The count of truncations makes clients forget the shards that they have cached.
+  const Sizes sizes = file->sizes.value_or(Sizes{});
+  const auto blocks = std::min(sizes.blocks, static_cast<std::uint64_t>(blocks_max(sizes.size)));
+  return add_to_sizes(*file, {.blocks = blocks - sizes.blocks, .truncations = 1});
 }
 
 }  // namespace ashlar::shard

@@ -1,7 +1,6 @@
 // copy_file_range. The range is split at the block boundaries of both files, and each new shard is
 // created on the subvolume of its source (docs/internals/clones.md).
 #include <algorithm>
-#include <shared_mutex>
 
 #include "protocol/cluster/clones.h"
 #include "xlators/features/shard/allocation.h"
@@ -191,8 +190,8 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
       std::min<std::uint64_t>(op.size, source_size - std::min(source_size, op.off_in)));
   FileState& state = *to.state;
   // The copy skips the holes of its source.
-  if (op.size > 0) TRY_VOID(clear_tail_before(call, to, op.off_out + op.size));
-  const std::shared_lock shared(state.data);
+  const std::uint64_t gap_end = op.size > 0 ? op.off_out + op.size : 0;
+  TRY_VOID(clear_tail_before(call, to, gap_end));
   const auto copy = [&](const SizeKeeper::Hold& held) -> Result<CopyFileRange::Reply> {
     TRY_VOID(sizes_.ensure_size_known(call, to));
     const Iatt before = state.stat;
@@ -214,7 +213,7 @@ Result<CopyFileRange::Reply> Shard::copy_range(Call& call, CopyFileRange op, con
     return CopyFileRange::Reply{
         .copied = op.size, .stat = source.stat, .prestat = before, .poststat = state.stat};
   };
-  return sizes_.with_lock(call, to, copy);
+  return with_clear_tail(call, to, gap_end, copy);
 }
 
 }  // namespace ashlar::shard

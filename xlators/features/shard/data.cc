@@ -51,12 +51,16 @@ Result<Payload> Shard::read_segment(const Call& caller, const File& file, const 
   return std::move(reply.data);
 }
 
-/// Reads the segments that are not read yet, and with `asks_size` the size in parallel. Suspends
+/// Reads the segments that are not read yet, and the size in parallel if it is not recent or if
+/// `asks_size` is set. Suspends
 Result<Void> Shard::read_segments(const Call& call, const File& file, const Read& op,
                                   std::vector<Segment>& segments, bool asks_size) {
   Result<Void> asked = Void{};
   Nursery asking;
-  if (asks_size) asking.spawn([&] { asked = sizes_.refresh(call, file); });
+  if (asks_size)
+    asking.spawn([&] { asked = sizes_.refresh(call, file); });
+  else if (!SizeKeeper::is_recent(*file.state, lane().now()))
+    asking.spawn([&] { asked = sizes_.ensure_size_recent(call, file); });
   std::vector<Segment*> wanted;
   for (Segment& segment : segments)
     if (!segment.is_read) wanted.push_back(&segment);
@@ -169,7 +173,7 @@ Result<Write::Reply> Shard::write_part(const Call& caller, const File& file, con
   return *std::move(reply);
 }
 
-/// `held` must be set if the write extends the file. Suspends
+/// Only with `held` does the size come to cover the write. Suspends
 Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const Write& op,
                                      std::uint64_t offset, const SizeKeeper::Hold* held) {
   FileState& state = *file.state;
@@ -181,7 +185,10 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   TRY_VOID(cover_growth(caller, file, end));
   Result<Void> asked = Void{};
   Nursery asking;
-  if (extends) asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
+  if (held != nullptr && !state.size_lock.is_size_known)
+    asking.spawn([&] { asked = sizes_.ensure_size_known(caller, file); });
+  else if (held == nullptr && !SizeKeeper::is_recent(state, lane().now()))
+    asking.spawn([&] { asked = sizes_.ensure_size_recent(caller, file); });
   const std::vector<Part> parts = split(offset, op.data.size(), file.block_size());
   ChangedShards changed(state);
   PendingWrite pending(state, offset, end);
@@ -265,15 +272,14 @@ Result<Write::Reply> Shard::write(Call& call, Write& op) {
   const bool is_guarded = file.has_locks && end > file.block_size();
   // The process may hold a POSIX lock through another fd.
   if (!file.has_locks && end > file.block_size()) TRY_VOID(sizes_.await_last_holder(call, file));
-  std::shared_lock shared(state.data);
-  if (end <= state.stat.size && !is_guarded) {
+  if (const std::shared_lock shared(state.data); end <= state.stat.size && !is_guarded) {
     const std::uint64_t truncations = state.truncations;
     Result<Write::Reply> reply = write_at(call, file, op, op.offset, nullptr);
     // After another client's truncation, the data may have been beyond the end of the file. Only
     // the size lock protects such data from clear_tail(), so the write is repeated under it.
-    if (!reply || state.truncations == truncations) return reply;
+    if (!reply || (state.truncations == truncations && end <= state.stat.size)) return reply;
   }
-  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+  return with_clear_tail(call, file, op.offset, [&](const SizeKeeper::Hold& held) {
     return write_at(held.guard_if_locked(call, file), file, op, op.offset, &held);
   });
 }

@@ -89,6 +89,8 @@ struct FileState {
   /// SizeKeeper::changes() when this client last began or ended an update or read the size under
   /// its lock, and when the cached size or count of truncations last changed.
   std::uint64_t size_owned_at = 0, size_changed_at = 0;
+  Nanos size_read_at = Nanos::min();  ///< When the last request that returned the size was sent.
+  Mutex reading_size;
   Nanos posix_locked_at{0};  ///< When this client was last granted a POSIX lock on the file.
   /// A size update failed, so replicas may differ. They are made equal before the next read.
   bool has_doubtful_sizes = false;
@@ -167,13 +169,17 @@ struct FileState {
     last_loss = code;
     last_loss_cause = cause.empty() ? "earlier writes to the file did not reach the disk" : cause;
   }
+  /// Whether a change at `offset` could expose data that lies beyond the end of the file.
+  bool may_expose_tail(std::uint64_t offset) const {
+    return offset > stat.size && !(size_lock.is_held && size_lock.is_tail_clear);
+  }
   /// The file size that covers every shard that this client knows may exist.
   std::uint64_t covered() const { return std::max(stat.size, (reach + 1) * block_size); }
   Sizes sizes() const {
     return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations};
   }
   void set_sizes(const Sizes& sizes) {
-    if (sizes.size != stat.size) ++size_changes;
+    if (sizes.size != stat.size || sizes.truncations != truncations) ++size_changes;
     confirmed_size = sizes.truncations == truncations ? std::min(confirmed_size, sizes.size) : 0;
     stat.size = sizes.size;
     stat.blocks = sizes.blocks;

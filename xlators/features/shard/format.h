@@ -30,8 +30,8 @@ std::string shard_name(const Gfid& file, std::uint64_t index);
 struct Sizes {
   std::uint64_t size = 0;    ///< In bytes.
   std::uint64_t blocks = 0;  ///< In units of 512 bytes, over all shards.
-  /// Rises before a truncation removes shards, and when the file shrinks. An Ashlar extension that
-  /// GlusterFS leaves unchanged.
+  /// Rises when the file shrinks, and when the data beyond its end has been removed. An Ashlar
+  /// extension that GlusterFS leaves unchanged.
   std::uint64_t truncations = 0;
   /// Changes when a client has left unsynced writes in shards. Also an Ashlar extension.
   std::uint64_t write_stamp = 0;

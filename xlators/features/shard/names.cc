@@ -12,7 +12,8 @@ namespace {
 
 /// Returns the attributes for the reply to a request that was sent at `sent`. The cache of
 /// delegations does not learn of the times that this client stores in the background.
-Iatt reported_stat(const FileState& state, Nanos sent, Dict& reply) {
+Iatt reported_stat(FileState& state, Nanos sent, Dict& reply) {
+  state.size_read_at = std::max(state.size_read_at, sent);
   if (state.stores_time_after(sent)) delegation::set_uncacheable(reply);
   return state.stat;
 }

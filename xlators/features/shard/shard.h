@@ -1,6 +1,9 @@
 // Declares features/shard. The format and the protocols are in docs/internals/sharding.md.
 #pragma once
 
+#include <mutex>
+#include <shared_mutex>
+
 #include "core/reply_attributes.h"
 #include "core/xlator.h"
 #include "xlators/features/shard/file_state.h"
@@ -211,6 +214,32 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<PrePostReply> truncate_locked(Call call, const F& op, const File& file);
   Result<Void> clear_tail(const Call& call, const File& file);
   Result<Void> clear_tail_before(const Call& call, const File& file, std::uint64_t offset);
+  /// Runs a change that can extend the file under the size lock, so that the gap up to `offset`
+  /// reads as zeros. The caller has called clear_tail_before(), and holds no lock. That call went
+  /// by the cached size, and another client may have truncated the file.
+  template <class Work>
+  std::invoke_result_t<Work, const SizeKeeper::Hold&> with_clear_tail(const Call& call,
+                                                                      const File& file,
+                                                                      std::uint64_t offset,
+                                                                      Work work) {
+    using Outcome = std::invoke_result_t<Work, const SizeKeeper::Hold&>;
+    std::shared_lock shared(file.state->data);
+    bool must_clear = false;
+    const auto attempt = [&](const SizeKeeper::Hold& held) -> Outcome {
+      if (offset > 0) TRY_VOID(sizes_.ensure_size_known(call, file));
+      must_clear = file.state->may_expose_tail(offset);
+      if (must_clear && shared.owns_lock()) return raise(Errno::again);
+      if (must_clear) TRY_VOID(clear_tail(held.guard(call), file));
+      return work(held);
+    };
+    Outcome outcome = sizes_.with_lock(call, file, attempt);
+    if (!must_clear) return outcome;
+    shared.unlock();
+    const std::lock_guard alone(file.state->data);
+    return sizes_.with_lock(call, file, attempt);
+  }
+  template <class F>
+  Result<PrePostReply> truncate_base(Call call, F op, const File& file, std::uint64_t size);
   Result<std::int64_t> truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                        std::uint64_t last);
   template <class F>

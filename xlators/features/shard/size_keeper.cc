@@ -10,6 +10,7 @@
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota/client_keys.h"
+#include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/store.h"
 
 namespace ashlar::shard {
@@ -178,30 +179,54 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
 
 /// Adds a change that does not depend on the size. Before any addition, replicate makes differing
 /// replicas equal and returns EAGAIN, so the request is repeated.
-Result<Void> SizeKeeper::add_constant(const Call& caller, const File& file, const Sizes& change) {
+Result<Fxattrop::Reply> SizeKeeper::add_constant(const Call& caller, const File& file, const Sizes& change) {
   constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     Call call = as_root(caller);
     Fxattrop op{.fd = file.fd, .flags = XattropFlags::add64};
     op.dict.set_bytes(sizes_key, change.encode());
     op.xdata.set_int(counter_keys::was_read, 1);
-    const Result<Fxattrop::Reply> reply = owner_.next(call, op);
-    if (reply) break;
-    if (reply.error() != Errno::again) return std::unexpected(reply.error());
+    Result<Fxattrop::Reply> reply = owner_.next(call, op);
+    if (reply) file.state->has_doubtful_sizes = false;
+    if (reply || reply.error() != Errno::again) return reply;
     if (attempt == attempts_max) return replicas_keep_differing();
   }
-  file.state->has_doubtful_sizes = false;
-  return Void{};
 }
 
 Result<Void> SizeKeeper::make_replicas_agree(const Call& caller, const File& file) {
-  return add_constant(caller, file, {});
+  TRY_VOID(add_constant(caller, file, {}));
+  return Void{};
 }
 
-Result<Void> SizeKeeper::announce_truncation(const Call& caller, const File& file) {
-  invariant(is_in_use(file.state->size_lock), "a truncation begins under the size lock");
-  TRY_VOID(add_constant(caller, file, {.truncations = 1}));
-  return refresh(caller, file);  // making the replicas equal may have changed the size
+Result<Void> SizeKeeper::shrink(const Call& caller, const File& file, std::uint64_t size) {
+  FileState& state = *file.state;
+  if (const std::uint64_t last = last_block(state.stat.size, state.block_size); last > state.reach)
+    TRY_VOID(store_reach(caller, file, last, true));
+  state.size_lock.is_tail_clear = false;
+  // A quota that has refused these blocks must not refuse the truncation because of them.
+  const std::int64_t refused = std::exchange(state.refused_blocks, 0);
+  Result<Void> lowered = truncate(caller, file, size, 0);
+  state.refused_blocks += refused;
+  return lowered;
+}
+
+Result<Void> SizeKeeper::record_clear_tail(const Call& caller, const File& file,
+                                           std::int64_t blocks) {
+  FileState& state = *file.state;
+  invariant(is_in_use(state.size_lock), "the tail of a file is cleared under the size lock");
+  // The sum of all changes can be too high, for example if it includes reserved space.
+  const auto counted = static_cast<std::int64_t>(state.stat.blocks);
+  const std::int64_t change =
+      std::min(blocks + state.refused_blocks, blocks_max(state.stat.size) - counted);
+  const std::int64_t freed = std::min(-std::min<std::int64_t>(change, 0), counted);
+  const Sizes step{.blocks = static_cast<std::uint64_t>(-freed), .truncations = 1};
+  TRY(const Fxattrop::Reply reply, add_constant(caller, file, step));
+  state.refused_blocks = std::max<std::int64_t>(change, 0);
+  state.size_owned_at = ++changes_;
+  if (const auto sizes = Sizes::parse(reply.dict.get_bytes(sizes_key).value_or("")))
+    adopt_sizes(state, *sizes, step.truncations);
+  const std::uint64_t last = last_block(state.stat.size, state.block_size);
+  return state.reach > last ? store_reach(caller, file, last, true) : Void{};
 }
 
 Result<Void> SizeKeeper::confirm(const Call& caller, const File& file, std::uint64_t end,
@@ -211,7 +236,20 @@ Result<Void> SizeKeeper::confirm(const Call& caller, const File& file, std::uint
   TRY_VOID(make_replicas_agree(caller, file));
   TRY_VOID(refresh(caller, file));
   state.confirmed_size = state.stat.size;
-  return end <= state.stat.size ? Void{} : count(caller, file, end, 0, held);
+  return end <= state.stat.size || held == nullptr ? Void{} : count(caller, file, end, 0, held);
+}
+
+/// The last holder of a POSIX lock may have died within a truncation.
+bool SizeKeeper::is_recent(const FileState& state, Nanos now) {
+  const SizeLock& lock = state.size_lock;
+  return (lock.is_held && lock.is_size_known && !lock.is_due) ||
+         state.size_read_at >= std::max(now - size_age_max, state.posix_locked_at);
+}
+
+Result<Void> SizeKeeper::ensure_size_recent(const Call& caller, const File& file) {
+  const Nanos began = owner_.lane().now();
+  const std::lock_guard turn(file.state->reading_size);
+  return is_recent(*file.state, began) ? Void{} : refresh(caller, file);
 }
 
 Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
@@ -221,6 +259,7 @@ Result<Void> SizeKeeper::refresh(const Call& caller, const File& file) {
 Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat op) {
   if (file.state->has_doubtful_sizes) TRY_VOID(make_replicas_agree(caller, file));
   const std::uint64_t asked = changes_;
+  const Nanos sent = owner_.lane().now();
   Call call = as_root(caller);
   op.xdata.set_uint(sizes_key, 32);
   op.xdata.set_uint(reach_key, 8);
@@ -236,14 +275,17 @@ Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat o
   if (reply.stat.nlink == 0 && !file.state->marker_size) file.state->marker_size = 0;
   file.state->reach = parse_block_size(reply.xdata.get_bytes(reach_key).value_or("")).value_or(0);
   observe(*file.state, *sizes, asked);
+  file.state->size_read_at = std::max(file.state->size_read_at, sent);
   return Void{};
 }
 
-Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last) {
+Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last,
+ bool frees_space) {
   invariant(is_in_use(file.state->size_lock), "the reach changes under the size lock");
   Call call = under_lock(caller, *file.state);
   Fsetxattr op{.fd = file.fd};
   op.dict.set_bytes(reach_key, encode_block_size(last));
+  if (frees_space) op.xdata.set_int(keys::internal_fop, 1);  // it may use the brick's reserve
   TRY_VOID(owner_.next(call, op));
   file.state->reach = last;
   ++file.state->size_changes;
@@ -257,10 +299,6 @@ Result<Void> SizeKeeper::reach(const Call& caller, const File& file, std::uint64
   TRY_VOID(ensure_size_known(caller, file));
   if (last <= std::max(state.reach, last_block(state.stat.size, state.block_size))) return Void{};
   return store_reach(caller, file, last);
-}
-
-Result<Void> SizeKeeper::lower_reach(const Call& caller, const File& file, std::uint64_t last) {
-  return file.state->reach > last ? store_reach(caller, file, last) : Void{};
 }
 
 Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t bytes,
@@ -381,12 +419,9 @@ Result<Void> SizeKeeper::count(const Call& caller, const File& file, std::uint64
     }
   }
   TRY_VOID(*mine->outcome);
-  if (end <= state.stat.size) return Void{};
-  const auto extend = [&](const Hold& lock) -> Result<Void> {
-    TRY_VOID(ensure_size_known(caller, file));
-    return end <= state.stat.size ? Void{} : count(caller, file, end, 0, &lock);
-  };
-  return held != nullptr ? extend(*held) : with_lock(caller, file, extend);
+  if (end <= state.stat.size || held == nullptr) return Void{};
+  TRY_VOID(ensure_size_known(caller, file));
+  return end <= state.stat.size ? Void{} : count(caller, file, end, 0, held);
 }
 
 }  // namespace ashlar::shard

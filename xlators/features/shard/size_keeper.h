@@ -21,6 +21,10 @@ namespace ashlar::shard {
 /// the bricks of block 0 only, and can be lost while the change is on its way to another brick.
 class SizeKeeper {
  public:
+  /// How long reads and overwrites rely on a size that was read without the lock. An interrupted
+  /// truncation leaves the blocks as they were, so only the size reveals it.
+  static constexpr Nanos size_age_max = std::chrono::milliseconds(20);
+
   SizeKeeper(Xlator& owner, Store& store, const Log& log)
       : owner_(owner), store_(store), log_(log) {}
 
@@ -85,32 +89,41 @@ class SizeKeeper {
   /// Reads the size and the attributes from the bricks.
   /// Suspends; cost 1 round trip, or 2 after a failed size update
   Result<Void> refresh(const Call& caller, const File& file);
+  /// Whether a request that begins at `now` may rely on the cached size.
+  static bool is_recent(const FileState& state, Nanos now);
+  /// As refresh(), unless the size is recent. Concurrent callers share one request.
+  Result<Void> ensure_size_recent(const Call& caller, const File& file);
   /// The caller holds the size lock.
   /// Suspends; cost 0 if the size is known, else 1 round trip, or 2 with replicas
   Result<Void> ensure_size_known(const Call& caller, const File& file);
   /// Records that shards may exist up to block `last`, before the size covers them. The caller
   /// holds the size lock. Suspends; cost 0, or 1 round trip for a new block
   Result<Void> reach(const Call& caller, const File& file, std::uint64_t last);
-  /// Records that no shards exist beyond block `last` any more.
-  Result<Void> lower_reach(const Call& caller, const File& file, std::uint64_t last);
   /// Caches the sizes from a reply. `asked` is the value of changes() when the request was sent.
   void observe(FileState& state, const Sizes& sizes, std::uint64_t asked);
   /// A logical clock for FileState::size_owned_at and size_changed_at.
   std::uint64_t changes() const { return changes_; }
   /// Extends the file to at least `end` and adds `blocks` to its allocation. Concurrent callers are
-  /// batched into one request. `held` is the caller's lock, or null.
-  /// Suspends; cost 1 round trip; 3 more if another client has truncated the file
+  /// batched into one request. `held` is the caller's lock. Without one, the size is only read.
+  /// Suspends; cost 1 round trip
   Result<Void> count(const Call& caller, const File& file, std::uint64_t end, std::int64_t blocks,
                      const Hold* held);
   /// Makes sure that no heal can reduce the size below `end`, up to which the caller has written.
+  /// Without `held`, the size may turn out to be lower.
   /// Suspends; cost 0, or 2 round trips for the first write within a size that another client set
   Result<Void> confirm(const Call& caller, const File& file, std::uint64_t end, const Hold* held);
-  /// Counts a truncation before it removes shards, so that other clients know why these are gone
-  /// even if it is interrupted. The caller holds the size lock. Suspends; cost 2 round trips
-  Result<Void> announce_truncation(const Call& caller, const File& file);
+  /// Commits a truncation to a lower size. The reach and the allocation keep covering the data
+  /// beyond it. The caller holds the size lock and knows the size.
+  /// errors  as truncate(). Suspends; cost 1 or 2 round trips
+  Result<Void> shrink(const Call& caller, const File& file, std::uint64_t size);
+  /// Records that no data is left beyond the end, so that other clients forget the removed shards.
+  /// `blocks` is what the removal is known to have added to the allocation. The caller holds the
+  /// size lock. Suspends; cost 1 or 2 round trips
+  Result<Void> record_clear_tail(const Call& caller, const File& file, std::int64_t blocks);
   /// Adds to Sizes::write_stamp, which needs no lock. Suspends; cost 1 round trip
   Result<Void> add_to_write_stamp(const Call& caller, const File& file, std::uint64_t step) {
-    return add_constant(caller, file, {.write_stamp = step});
+    TRY_VOID(add_constant(caller, file, {.write_stamp = step}));
+    return Void{};
   }
   /// Sets the size and adds `blocks` to the allocation. The caller holds the size lock and knows
   /// the size.
@@ -133,12 +146,13 @@ class SizeKeeper {
   void adopt_sizes(FileState& state, const Sizes& sizes, std::uint64_t own_truncations);
   Result<Void> read_size(const Call& caller, const File& file, Fstat op);
   Result<Void> take(const Call& caller, const File& file);
-  Result<Void> add_constant(const Call& caller, const File& file, const Sizes& change);
+  Result<Fxattrop::Reply> add_constant(const Call& caller, const File& file, const Sizes& change);
   Result<Void> make_replicas_agree(const Call& caller, const File& file);
   Result<Void> set(const Call& caller, const File& file, std::uint64_t size, std::int64_t blocks);
   Result<Void> add(const Call& caller, const File& file, std::int64_t bytes, std::int64_t blocks);
   Result<Void> commit_count(const Call& caller, const File& file, const Count& count);
-  Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last);
+  Result<Void> store_reach(const Call& caller, const File& file, std::uint64_t last,
+                           bool frees_space = false);
   void release_when_idle(const InodePtr& inode, const FileStatePtr& state);
   static void await_release(FileState& state);
   static Call under_lock(const Call& caller, const FileState& state);

@@ -3,8 +3,9 @@
 
 #include <algorithm>
 #include <mutex>
-#include <shared_mutex>
 
+#include "core/invariant.h"
+#include "protocol/names/trash_directory.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
 
@@ -23,11 +24,14 @@ bool is_range(std::uint64_t offset, std::uint64_t size) {
 // --- truncate -----------------------------------------------------------------------------------
 
 /// Removes all data beyond `size` from the blocks up to `last`, and returns the change in
-/// allocation in units of 512 bytes. The removal is synced, or a power loss could bring back old
-/// data beyond the new end. Suspends
+/// allocation in units of 512 bytes. A power loss must neither undo the truncation that has made
+/// this data obsolete, nor bring the data back, so both steps are synced. Suspends
 Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, std::uint64_t size,
                                             std::uint64_t last) {
   const std::uint64_t first = last_block(size, file.block_size());
+  invariant(size >= file.state->stat.size, "only data beyond the size of a file is removed");
+  if (std::max(first, last) > 0 && file.state->truncations > 0)
+    TRY_VOID(run_durable_step(file, [&] { return sync_size(call, file); }));
   std::erase_if(file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
   TRY(const std::uint64_t freed, store_.remove(call, file.gfid(), first + 1, last,
                                                static_cast<std::uint64_t>(options_.deletion_rate)));
@@ -53,19 +57,27 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   return gained + blocks_gained(*reply, false);
 }
 
+/// Gives block 0 the length that it has in a file of `size` bytes. Suspends; cost 1 round trip
+template <class F>
+Result<PrePostReply> Shard::truncate_base(Call call, F op, const File& file, std::uint64_t size) {
+  op.offset = std::min(size, file.block_size());
+  if constexpr (FdFop<F>) op.fd = file.fd;
+  // Once the size is lowered, the trash would take block 0 for the whole file.
+  if (file.state->reach > 0) op.xdata.set_int(trash::stale_key, 1);
+  return next(call, op);
+}
+
 /// Prepares a change at `offset` that leaves a gap after the end of the file. Blocks can have data
-/// there from a failed write, or from one whose new size a power loss has undone, and the gap must
-/// read as zeros. The caller holds no lock.
+/// there from an interrupted write or truncation, or from a write whose new size a power loss has
+/// undone, and the gap must read as zeros. The caller holds no lock.
 /// Suspends; cost 0 without a gap, else 1 round trip each time that the size lock is acquired
 Result<Void> Shard::clear_tail_before(const Call& call, const File& file, std::uint64_t offset) {
   FileState& state = *file.state;
-  SizeLock& lock = state.size_lock;
-  if (offset <= state.stat.size || (lock.is_held && lock.is_tail_clear)) return Void{};
+  if (!state.may_expose_tail(offset)) return Void{};
   const std::lock_guard alone(state.data);
   return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) -> Result<Void> {
     TRY_VOID(sizes_.ensure_size_known(call, file));
-    if (offset <= state.stat.size || lock.is_tail_clear) return Void{};
-    return clear_tail(held.guard(call), file);
+    return state.may_expose_tail(offset) ? clear_tail(held.guard(call), file) : Void{};
   });
 }
 
@@ -80,27 +92,30 @@ Result<Void> Shard::clear_tail(const Call& call, const File& file) {
       last == 0 ? Result<std::optional<Fstat::Reply>>(next(own, look))
                 : store_.send(call, file.gfid(), last, look));
   const bool is_long = block && block->stat.size > size - last * file.block_size();
-  if (is_long && last == 0) {
-    Ftruncate truncation{.fd = file.fd, .offset = size};
-    TRY_VOID(next(own, truncation));
+  if (is_long || state.reach > last) {
+    TRY_VOID(truncate_shards(call, file, size, state.reach));
+    if (is_long && last == 0) TRY_VOID(truncate_base(own, Ftruncate{}, file, size));
+    // The allocation has counted what a truncation has left, but not what a write has left.
+    if (state.truncations > 0) TRY_VOID(sizes_.record_clear_tail(call, file, 0));
   }
-  // The size and the allocation have never counted what this removes.
-  if (is_long || state.reach > last) TRY_VOID(truncate_shards(call, file, size, state.reach));
   state.size_lock.is_tail_clear = true;
   return Void{};
 }
 
-/// Truncates block 0 first, because its brick checks the caller's permission. A file that grows is
-/// first truncated to its old size: a client that died before it updated the size may have left
-/// data beyond the end.
-/// cost  3 round trips; 1 for the lock; 2 if it removes shards, and 2 for each, many in parallel
+/// The size alone says which bytes belong to the file, so its change is the commit point. A file
+/// that shrinks gets its size first, and one that grows first loses the data beyond its old end.
+/// cost  3 round trips to grow, and 5 to shrink; 1 for the lock; 3 more if it removes shards, and 2
+///       for each, many in parallel
 template <class F>
 Result<PrePostReply> Shard::truncate_file(Call& call, F& op, const File& file) {
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
   const std::lock_guard alone(file.state->data);
-  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+  Result<PrePostReply> reply = sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
     return truncate_locked(held.guard(call), op, file);
   });
+  // The size may be lower although the data remains. All clients know that after this time.
+  if (!reply) this_fiber::sleep_for(SizeKeeper::size_age_max);
+  return reply;
 }
 
 template <class F>
@@ -108,22 +123,25 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   FileState& state = *file.state;
   TRY_VOID(sizes_.ensure_size_known(call, file));
   const Iatt before = state.stat;
-  const std::uint64_t kept = std::min(op.offset, before.size);
-  F base = op;
-  base.offset = std::min(kept, file.block_size());
-  if constexpr (FdFop<F>) base.fd = file.fd;
-  TRY(const PrePostReply reply, next(call, base));
-  if (last_block(kept, file.block_size()) < last_block(before.size, file.block_size()))
-    TRY_VOID(sizes_.announce_truncation(call, file));
-  const std::uint64_t last = std::max(
-      state.reach, last_block(before.size, file.block_size()) + (op.offset > before.size ? 1 : 0));
-  TRY(const std::int64_t gained, truncate_shards(call, file, kept, last));
-  // The sum of all changes can be too high, for example if it includes reserved space.
-  const std::int64_t counted = static_cast<std::int64_t>(state.stat.blocks) + state.refused_blocks;
-  const std::int64_t change =
-      std::min(gained + blocks_gained(reply, false), blocks_max(kept) - counted);
-  TRY_VOID(sizes_.truncate(call, file, op.offset, change));
-  TRY_VOID(sizes_.lower_reach(call, file, last_block(op.offset, file.block_size())));
+  // This removes nothing of the file. The brick checks the caller's permission, and sets the times.
+  TRY(PrePostReply reply, truncate_base(call, op, file, before.size));
+  std::int64_t gained = blocks_gained(reply, false);
+  const bool shrinks = op.offset < before.size, grows = op.offset > before.size;
+  if (shrinks) TRY_VOID(sizes_.shrink(call, file, op.offset));
+  const std::uint64_t kept = state.stat.size, last = last_block(kept, file.block_size());
+  // GlusterFS's clients leave data beyond the end without raising the reach.
+  TRY(const std::int64_t in_shards,
+      truncate_shards(call, file, kept, std::max(state.reach, last + (grows ? 1 : 0))));
+  gained += in_shards;
+  if (shrinks && kept < file.block_size()) {
+    TRY(reply, truncate_base(as_root(call), op, file, kept));
+    gained += blocks_gained(reply, false);
+  }
+  // Without an earlier truncation, the allocation has never counted data beyond the end.
+  if (state.truncations == 0) gained = 0;
+  if (shrinks || gained != 0 || state.reach > last || has_reserved_space(state.stat))
+    TRY_VOID(sizes_.record_clear_tail(call, file, gained));
+  if (!shrinks) TRY_VOID(sizes_.truncate(call, file, op.offset, 0));
   state.observe(reply.poststat);
   return PrePostReply{.prestat = before, .poststat = state.stat};
 }
@@ -214,10 +232,10 @@ Result<PrePostReply> Shard::change_range(Call& call, F& op, bool keeps_size) {
   if (op.size == 0) return raise(Errno::inval);
   if (!is_range(op.offset, op.size)) return raise(Errno::fbig);
   // Unlike a write, fallocate does not replace the data in its own range.
-  if (!keeps_size) TRY_VOID(clear_tail_before(call, file, op.offset + op.size));
-  const std::shared_lock shared(file.state->data);
+  const std::uint64_t gap_end = keeps_size ? 0 : op.offset + op.size;
+  TRY_VOID(clear_tail_before(call, file, gap_end));
   // A missing shard does not reveal a truncation by another client, so read the size under lock.
-  return sizes_.with_lock(call, file, [&](const SizeKeeper::Hold& held) {
+  return with_clear_tail(call, file, gap_end, [&](const SizeKeeper::Hold& held) {
     return change_locked_range(held.guard_if_locked(call, file), op, file, keeps_size, held);
   });
 }

@@ -2,7 +2,7 @@
 //
 // Shards are on other bricks than the file's size, and each brick can lose its unsynced changes
 // independently. So the size or the reach is synced before a shard is created that only they
-// account for, and a truncation syncs the shards before it lowers the size.
+// account for, and a truncation syncs the lower size before it removes data from shards.
 #include <algorithm>
 #include <mutex>
 #include <set>

@@ -241,28 +241,32 @@ TEST_F(ShardSync, ATruncationLeavesAnEarlierLossToTheNextFsync) {
     report_earlier_loss(shard);
     EXPECT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
     const std::size_t repeated = when("ftruncate", shard, when("ftruncate", shard) + 1);
-    EXPECT_LT(when("fsync", shard, repeated), when("fxattrop", fd->gfid()));
+    const std::size_t lowered = when("fxattrop", fd->gfid());
+    EXPECT_LT(when("fsync", shard, repeated), when("fxattrop", fd->gfid(), lowered + 1));
     const FdPtr later = open(one, "f");
     EXPECT_FALSE(one.send(Fsync{.fd = later}));
     EXPECT_TRUE(one.send(Fsync{.fd = later}));
   });
 }
 
-TEST_F(ShardSync, ATruncationSyncsTheShardsBeforeItLowersTheSize) {
+TEST_F(ShardSync, ATruncationSyncsTheSizeBeforeItRemovesData) {
   with_volume([&] {
     SimClient one = client();
     const FdPtr fd = create(one, "f");
     write(one, fd, 0, pattern(8 * block));
     script.log.clear();
     ASSERT_TRUE(one.send(Ftruncate{.fd = fd, .offset = block + 10}));
-    const std::size_t counted = when("fxattrop", fd->gfid());
-    const std::size_t lowered = when("fxattrop", fd->gfid(), counted + 1);
-    ASSERT_LT(lowered, script.log.size());
-    EXPECT_LT(when("fsync", gfid_of_shard(fd, 1)), lowered);
+    const std::size_t lowered = when("fxattrop", fd->gfid());
+    const std::size_t synced = when("fsync", fd->gfid(), lowered);
+    const std::size_t counted = when("fxattrop", fd->gfid(), lowered + 1);
+    ASSERT_LT(counted, script.log.size());
+    EXPECT_LT(synced, when("ftruncate", gfid_of_shard(fd, 1)));
+    EXPECT_LT(when("fsync", gfid_of_shard(fd, 1)), counted);
     int removed = 0;
     for (std::size_t at = 0; at < script.log.size(); ++at) {
       if (script.log[at].fop != "unlink") continue;
-      EXPECT_LT(script.find(script.log[at].brick, "fsyncdir", at), lowered);
+      EXPECT_LT(synced, at);
+      EXPECT_LT(script.find(script.log[at].brick, "fsyncdir", at), counted);
       ++removed;
     }
     EXPECT_EQ(removed, 6);
