@@ -15,6 +15,7 @@
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/late_clients.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
@@ -92,6 +93,7 @@ inline constexpr auto table = [] {
       {lag::leave_ipc, "leave brick", own_process},
       {lag::return_ipc, "return to brick", own_process},
       {late_clients::query_ipc, "query late clients", trusted_client},
+      {linkto_writes::support_ipc, "migration support", any_client},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", writing_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},

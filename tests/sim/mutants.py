@@ -65,6 +65,7 @@ PROGRAMS = {
     "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
                       "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
+    "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }

@@ -115,8 +115,8 @@ Result<Write::Reply> Disperse::lock_and_write(Call& call, Write& op) {
       .extras = {.flags = op.flag & ~static_cast<std::uint32_t>(O_SYNC),
                  .asks_for_room = op.xdata.contains(quota_keys::room)},
       .is_synchronous = ((static_cast<std::uint32_t>(fd->flags()) | op.flag) & O_DSYNC) != 0};
-  for (const KeyName key :
-       {linkto_writes::not_if_disposable, linkto_writes::from_client, worm_keys::is_opened})
+  for (const KeyName key : {linkto_writes::not_if_disposable, linkto_writes::not_if_migrating,
+                            linkto_writes::from_client, worm_keys::is_opened})
     if (op.xdata.contains(key)) write.extras.caller_keys.set_int(key, 1);
   LocalOrder& attributes = good_bricks_.state(*inode).attributes;
   std::optional<Turn> for_setattr;

@@ -5,6 +5,7 @@
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/clone_support.h"
@@ -252,6 +253,8 @@ Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
     return report_lost_writes(group_, call, op, is_known);
   }
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
+  if (op.op == linkto_writes::support_ipc && !failed(answers).empty())
+    return std::move(*answers[failed(answers).front()]);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(group_.relevant_error(answers));
   return std::move(**answers[done.front()]);

@@ -35,7 +35,6 @@ struct Options {
   std::uint32_t stripe_cache = 4;
   std::uint32_t quorum_count = 0;
 
-
   static constexpr auto keys = std::tuple{
       key("redundancy", &Options::redundancy, "Bricks that may be lost").range(1, 15),
       key("eager-lock", &Options::eager_lock, "Keep locks of files between operations"),

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/replicate/replicate.h"
@@ -151,6 +152,8 @@ Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
     return report_lost_writes(group_, call, op, is_known);
   }
   Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
+  if (op.op == linkto_writes::support_ipc && !failed(answers).empty())
+    return std::move(*answers[failed(answers).front()]);
   const ChildSet done = succeeded(answers);
   if (done.empty()) return std::unexpected(most_relevant_error(answers));
   return std::move(**answers[done.front()]);

@@ -64,7 +64,6 @@ struct Options {
     return on && *on;
   }
 
-
   static constexpr auto keys = std::tuple{
       key("read-subvolume", &Options::read_subvolume,
           "Brick to read from while its replica is good"),

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "protocol/cluster/await_changes_key.h"
 #include "xlators/cluster/common/child_status.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"
@@ -109,6 +110,8 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   }
   template <Change F>
   Result<typename F::Reply> change(Call& call, F& op) {
+    if constexpr (std::same_as<F, Setattr>)
+      if (op.xdata.erase(cluster::await_changes_key)) return change_between_writes(call, op);
     const GoodReplicas::Presumption presumed = presume(op);
     if constexpr (std::same_as<F, Rmdir>) TRY_VOID(resolve_directory(*this, call, op));
     if constexpr (AnyOf<F, Unlink, Truncate, Ftruncate>)
@@ -227,6 +230,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
                      std::vector<DirEntry>& entries, bool are_settled) override;
 
   // sync.cc
+  Result<Setattr::Reply> change_between_writes(Call& call, Setattr& op);
   Result<Void> await_changes(Call& call, const FdPtr& fd);
   bool may_sync_unlocked(const Call& call, const InodePtr& inode);
 

@@ -73,6 +73,21 @@ Result<Void> Replicate::await_changes(Call& call, const FdPtr& fd) {
   return Void{};
 }
 
+/// Changes the attributes under the lock of the data too, so that a write finds the same mode on
+/// all replicas. Heal needs that lock, so it gets its turn first. cost  as a setattr, and 2 round
+/// trips. Suspends.
+Result<Setattr::Reply> Replicate::change_between_writes(Call& call, Setattr& op) {
+  const InodePtr file = op.loc.inode;
+  if (!file) return change(call, op);
+  TRY_VOID(replicas_.good_for(ChangeType::metadata, call, file));
+  const Shield shield;
+  Lockee whole{.inode = file, .fd = {}, .extent = Extent::whole(ChangeType::data)};
+  TRY(EagerLocks::LockRef lock, locks_.acquire(whole, call));
+  Result<Setattr::Reply> reply = change(call, op);
+  locks_.release(std::move(lock), true);
+  return reply;
+}
+
 /// cost  0, or 1 round trip when it is not known which replicas are good. Suspends.
 bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
   if (group_.up() != group_.all() || locks_.is_locked(*inode, ChangeType::data)) return false;

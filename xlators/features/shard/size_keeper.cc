@@ -179,7 +179,8 @@ Result<Void> SizeKeeper::ensure_size_known(const Call& caller, const File& file)
 
 /// Adds a change that does not depend on the size. Before any addition, replicate makes differing
 /// replicas equal and returns EAGAIN, so the request is repeated.
-Result<Fxattrop::Reply> SizeKeeper::add_constant(const Call& caller, const File& file, const Sizes& change) {
+Result<Fxattrop::Reply> SizeKeeper::add_constant(const Call& caller, const File& file,
+                                                 const Sizes& change) {
   constexpr int attempts_max = 3;
   for (int attempt = 1;; ++attempt) {
     Call call = as_root(caller);
@@ -280,7 +281,7 @@ Result<Void> SizeKeeper::read_size(const Call& caller, const File& file, Fstat o
 }
 
 Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::uint64_t last,
- bool frees_space) {
+                                     bool frees_space) {
   invariant(is_in_use(file.state->size_lock), "the reach changes under the size lock");
   Call call = under_lock(caller, *file.state);
   Fsetxattr op{.fd = file.fd};
@@ -343,8 +344,8 @@ Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t 
     adopt_sizes(state, *sizes, change.truncations);
     state.confirmed_size = sizes->size;
     if (!state.size_lock.is_held || bytes == 0 || sizes->size == expected) break;
-    // Distribute repeats an xattrop that raced with the end of a migration, and the migrated xattr
-    // may already include the addition.
+    // Distribute repeats an xattrop that raced with the end of a migration by GlusterFS, and the
+    // migrated xattr may already include the addition.
     const bool is_counted_twice = sizes->size == expected + static_cast<std::uint64_t>(bytes);
     // Otherwise the size differed from the one that was read: it came from a replica with a change
     // in doubt, or another client takes no lock, as GlusterFS clients do. If both clients extended

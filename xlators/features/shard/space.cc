@@ -126,7 +126,7 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   // This removes nothing of the file. The brick checks the caller's permission, and sets the times.
   TRY(PrePostReply reply, truncate_base(call, op, file, before.size));
   std::int64_t gained = blocks_gained(reply, false);
-  const bool shrinks = op.offset < before.size, grows = op.offset > before.size;
+  const bool shrinks = op.offset<before.size, grows = op.offset> before.size;
   if (shrinks) TRY_VOID(sizes_.shrink(call, file, op.offset));
   const std::uint64_t kept = state.stat.size, last = last_block(kept, file.block_size());
   // GlusterFS's clients leave data beyond the end without raising the reach.

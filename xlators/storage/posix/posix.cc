@@ -10,6 +10,7 @@
 #include "protocol/check/messages.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/names/short_gfid.h"
@@ -273,6 +274,7 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (auto reply = serve_recent(op)) return *std::move(reply);
   if (op.op == capture::control_ipc || op.op == capture::mark_ipc) return serve_capture(op);
   if (clones::is_query(op)) return report_clone_support(call, op);
+  if (op.op == linkto_writes::support_ipc) return Ipc::Reply{};
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == salvage::control_ipc) return serve_salvage(op);
   if (op.op >= held_files::hold_ipc && op.op <= held_files::purge_ipc) return serve_held_files(op);

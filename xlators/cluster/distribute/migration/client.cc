@@ -221,28 +221,6 @@ Result<Void> MigrationClient::drop_lone_bit(Call& call, const InodePtr& inode, C
   return Void{};
 }
 
-/// Whether the file arrived on `child` with the sums that adding `added` gave on the source. The
-/// addition must then not be repeated. If it changes the first 64 bits of an xattr, they alone
-/// decide: they hold the size of a sharded file, the only counter that a lock protects.
-/// errors  those of the subvolume: unknown. Suspends; cost 1 round trip
-Result<bool> MigrationClient::has_counters(Call& call, const InodePtr& inode, Child child,
-                                           const Dict& added, const Dict& sums) {
-  Call own = as_root(call);
-  Lookup look{.loc = Loc::of(inode)};
-  for (const auto& [key, value] : added) look.xdata.set_int(key, 256);
-  TRY(const auto now, unless_gone(at(child, own, look)));
-  if (!now) return false;
-  return std::ranges::all_of(added, [&](const Dict::Entry& counter) {
-    constexpr std::size_t first_bytes = sizeof(std::uint64_t);
-    const std::string_view xattr = counter.first.text();
-    const auto sum = sums.get_bytes(xattr), found = now->xdata.get_bytes(xattr);
-    if (!sum || !found) return false;
-    if (added.get_bytes(xattr).value_or("").find_first_not_of('\0') >= first_bytes)
-      return sum == found;
-    return sum->substr(0, first_bytes) == found->substr(0, first_bytes);
-  });
-}
-
 /// Returns no bytes if `child` lacks the file. Suspends; cost 1 round trip
 Result<std::string> MigrationClient::read_back(Call& call, const InodePtr& inode, Child child,
                                                const Extent& extent) {
@@ -252,62 +230,44 @@ Result<std::string> MigrationClient::read_back(Call& call, const InodePtr& inode
   return bytes ? bytes->to_string() : std::string();
 }
 
-/// Whether `child` has the file, and the file lacks the append. A complete target proves nothing,
-/// because it is discarded if the source has grown.
-/// accepts_hole  a migrator of GlusterFS or of an earlier release can leave a hole for the append
-/// Suspends; cost 1 to 3 round trips, and the wait for the end of a migration
-Result<bool> MigrationClient::lacks_append(Call& call, const Write& op, Child child,
-                                           const Extent& extent, bool accepts_hole) {
-  const InodePtr inode = op.fd->inode();
-  TRY(const auto seen, unless_gone(steps_.read_state(call, inode, child)));
-  if (!seen || seen->phase == Phase::linkto) return false;
-  if (seen->is_complete_target() && seen->peer) {
-    TRY(const bool is_file, steps_.await_switch(call, inode, child, *seen->peer));
-    if (!is_file) return false;
-  }
-  TRY(const std::string found, read_back(call, inode, child, extent));
-  const bool is_hole =
-      found.size() == extent.size && found.ends_with(std::string(op.data.size(), '\0'));
-  if (has_own_bytes(found, op, extent) || (is_hole && accepts_hole)) return false;
-  TRY(const bool is_gone_again, has_left(call, inode, child));
-  return !is_gone_again;
-}
-
-/// Prepares an append for repetition on `child`. The data must not appear twice, so it is written
-/// at the offset that it had on the source. Returns true if `child` already has it, because the
-/// file has come back. If the file has other data there, the append went to a target that was then
-/// discarded, and it remains an append.
-/// Suspends; cost 0, or as lacks_append
-Result<bool> MigrationClient::place_append(Call& call, Write& op, Child child,
-                                           std::vector<AppendRecord>& appends) {
-  const auto here = std::ranges::find(appends, child, &AppendRecord::child);
-  const bool is_back = here != appends.end();
-  if (!is_back && (appends.empty() || !appends.back().was_file)) return false;
-  const Extent extent = (is_back ? *here : appends.back()).extent;
-  TRY(const bool is_lost, lacks_append(call, op, child, extent, !is_back));
-  if (is_lost) appends.clear();
-  if (is_lost || is_back) return !is_lost;
-  op.flag |= static_cast<std::uint32_t>(op.fd->flags() & O_SYNC);
-  op.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
-  op.offset = extent.offset + extent.size - op.data.size();
-  return false;
-}
-
-/// The last append was answered with the linkto mode. Returns true if the migrator has since rolled
-/// the source back, so that `fd` refers to the file and the file has the append.
-/// errors  those of the subvolume: unknown, and the append must not be repeated. Suspends; cost 0,
-///         or 1 round trip
-Result<bool> MigrationClient::is_append_kept(Call& call, const FdPtr& fd,
-                                             const std::vector<AppendRecord>& appends) {
-  if (appends.empty()) return false;
-  const AppendRecord& last = appends.back();
+/// Whether a request may be sent to `child` without the copy lock. The pieces of a striped file
+/// change their modes one after another, and so would not all refuse it.
+/// Suspends; cost 1 round trip each minute, because an older brick can return to its set
+bool MigrationClient::refuses_if_migrating(Call& call, Child child) {
+  if (xlator().children()[child]->type() == "cluster/stripe") return false;
+  if (const Support& known = refusing_[child]; lane().now() < known.valid_until)
+    return known.is_given;
   Call own = as_root(call);
-  Fstat look{.fd = fd};
-  const Result<Fstat::Reply> now = at(last.child, own, look);
-  if (!now && !is_absent(now.error().code) && now.error() != Errno::badfd)
-    return std::unexpected(now.error());
-  return now && phase_of(now->stat) != Phase::linkto &&
-         now->stat.size >= last.extent.offset + last.extent.size;
+  Ipc ask{.op = linkto_writes::support_ipc};
+  const Result<Ipc::Reply> answer = at(child, own, ask);
+  if (answer || answer.error() != Errno::notconn)
+    refusing_[child] = {answer.has_value(), lane().now() + std::chrono::minutes(1)};
+  return answer.has_value();
+}
+
+/// Takes the copy lock on `child`. Returns nothing if the caller must look for the file again.
+/// Suspends; cost 2 round trips, and the wait for the migrator
+Result<std::optional<PinnedFile>> MigrationClient::pin(Call& call, const InodePtr& inode,
+                                                       Child child) {
+  PinnedFile file{.lock = LockSet(context_, call), .locked_at = lane().now()};
+  const Result<Void> locked =
+      file.lock->lock_inode(child, inode, dht_keys::copy_domain, Flock::write);
+  // The wait can be long, and the connection may be replaced meanwhile.
+  if (!locked && locked.error() == Errno::notconn && is_up_[child]) return std::nullopt;
+  TRY_VOID(unless_gone(locked));
+  TRY(const auto seen, unless_gone(steps_.read_state(call, inode, child)));
+  const bool is_unknown_source = seen && seen->is_active_source() && !seen->peer;
+  const bool is_target = seen && seen->is_complete_target() && seen->peer;
+  if (locked && seen && !seen->linkto_target() && !is_unknown_source && !is_target) {
+    file.is_source = seen->is_active_source();
+    return file;
+  }
+  file.lock.reset();
+  if (is_unknown_source) TRY_VOID(cancel_if_target_unknown(call, inode, child));
+  if (is_target) TRY_VOID(steps_.await_switch(call, inode, child, *seen->peer));
+  TRY(const bool exists, is_elsewhere(call, inode, child, true));
+  if (exists) return std::nullopt;
+  return PinnedFile{};
 }
 
 /// Clears S+T on the source because the target cannot follow. The migrator notices and gives up.

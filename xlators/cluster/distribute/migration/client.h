@@ -27,13 +27,11 @@ enum class Propagation : std::uint8_t {
   dropped,  ///< The change may have gone to a target that was then discarded.
 };
 
-/// An append that a subvolume carried out, and where it put the data. If the file has migrated
-/// since, the target has this byte range, though possibly not its content yet: a migration
-/// completes only if the file is as long as what was copied.
-struct AppendRecord {
-  Child child;
-  Extent extent;
-  bool was_file;  ///< False if the subvolume had only a linkto file by then.
+/// A file whose migration by Ashlar can neither begin nor end.
+struct PinnedFile {
+  std::optional<LockSet> lock;  ///< The copy lock. A deleted file needs none.
+  Nanos locked_at = never;
+  bool is_source = false;  ///< Of a migration by Ashlar.
 };
 
 /// Performs all fops on files, since any file can start to migrate at any time.
@@ -44,7 +42,8 @@ struct AppendRecord {
 /// there. A fop that took effect on the source before the migration ended was therefore either
 /// copied or done on both ends (docs/internals/migration.md).
 ///
-/// client_fops.h has the retry loop, client_mirror.h the propagation to the target.
+/// client_fops.h has the retry loop, and client_mirror.h the propagation to the target. Appends and
+/// xattrops cannot be repeated, and take the path of client_once.h.
 class MigrationClient : Component {
  public:
   MigrationClient(Context& context, Durability& durability, NameLookup& lookup,
@@ -106,24 +105,25 @@ class MigrationClient : Component {
   template <class F>
   Result<bool> reached_old_location(Call& call, const F& op, typename F::Reply& reply, Child child);
   template <class F>
-  Result<std::optional<typename F::Reply>> reply_if_applied(
-      Call& call, F& op, Child child, std::vector<AppendRecord>& appends,
-      const std::optional<typename F::Reply>& done_before);
-  template <class F>
   Result<bool> must_repeat(Call& call, const F& op, const F& sent,
-                           const Result<typename F::Reply>& reply, Child child,
-                           std::vector<AppendRecord>& appends);
+                           const Result<typename F::Reply>& reply, Child child);
+  template <class F>
+  Result<typename F::Reply> acknowledge(Call& call, const F& op, typename F::Reply reply,
+                                        Child child, Nanos sent_at);
+  template <class F>
+  Result<typename F::Reply> apply_once(Call& call, const F& op);
+  template <class F>
+  Result<std::optional<typename F::Reply>> apply_locked(Call& call, const F& op, Child child,
+                                                        PinnedFile& file);
+  bool refuses_if_migrating(Call& call, Child child);
+  Result<std::optional<PinnedFile>> pin(Call& call, const InodePtr& inode, Child child);
   Result<Void> drop_lone_bit(Call& call, const InodePtr& inode, Child child, PrePostReply& changed);
-  Result<bool> has_counters(Call& call, const InodePtr& inode, Child child, const Dict& added,
-                            const Dict& sums);
   template <class F>
   Result<Void> undo_chmod(Call& call, F op, Child child);
   Result<Propagation> cancel_if_target_unknown(Call& call, const InodePtr& inode, Child source);
   Result<Void> confirm_on_single(Call& call, const FdPtr& fd, Phase shown, bool is_change);
   Result<Void> check_not_retired(Call& call, const FdPtr& fd, Child child, bool was_file = false);
   bool drop_old_fd(Call& call, const FdPtr& fd, Child child);
-  Result<bool> is_append_kept(Call& call, const FdPtr& fd,
-                              const std::vector<AppendRecord>& appends);
   Result<Void> cancel_migration(Call& call, const InodePtr& inode, Child source,
                                 const MigrationState& seen, const Error& why);
   template <class F>
@@ -137,9 +137,6 @@ class MigrationClient : Component {
                       Child source, Child target);
   Result<std::string> read_back(Call& call, const InodePtr& inode, Child child,
                                 const Extent& extent);
-  Result<bool> lacks_append(Call& call, const Write& op, Child child, const Extent& extent,
-                            bool accepts_hole);
-  Result<bool> place_append(Call& call, Write& op, Child child, std::vector<AppendRecord>& appends);
   template <class F>
   Result<bool> keep_migration_mode(Call& call, F& op, const InodePtr& inode, Child child,
                                    std::optional<LockSet>& lock);
@@ -158,6 +155,12 @@ class MigrationClient : Component {
   OpenFiles& open_files_;
   /// The subvolumes whose bricks know setattr_keys::no_sticky, with their Context::connections.
   std::map<Child, std::uint64_t> knows_no_sticky_;
+  /// Whether the bricks of each subvolume honor linkto_writes::not_if_migrating.
+  struct Support {
+    bool is_given = false;
+    Nanos valid_until = Nanos::min();
+  };
+  std::map<Child, Support> refusing_;
 };
 
 }  // namespace ashlar::distribute

@@ -83,12 +83,6 @@ bool is_sync(const F& op) {
     return std::same_as<F, Fsync>;
 }
 
-/// The reply to an append that was copied with its file.
-inline Write::Reply appended_before(const Write& op, Iatt now) {
-  hide_migration(now);
-  return {.written = static_cast<std::uint32_t>(op.data.size()), .prestat = now, .poststat = now};
-}
-
 /// Writes reach the target of a migration in any order, so a stream must go one write at a time.
 /// errors  refused: `op` follows a write that the target may still lack
 inline Result<Void> end_stream_if_migrating(const Write& op, Write::Reply& reply) {
@@ -127,40 +121,12 @@ Result<bool> MigrationClient::reached_old_location(Call& call, const F& op,
   return stat && phase_of(*stat) == Phase::linkto;
 }
 
-/// Appends and xattrops must not take effect twice. Returns the reply if the file arrived on
-/// `child` with the effect of `op`. Otherwise prepares `op` to be sent there.
-/// Suspends; cost 0, or as lacks_append and 1 round trip
-template <class F>
-Result<std::optional<typename F::Reply>> MigrationClient::reply_if_applied(
-    Call& call, F& op, Child child, std::vector<AppendRecord>& appends,
-    const std::optional<typename F::Reply>& done_before) {
-  if constexpr (std::same_as<F, Write>) {
-    TRY(const bool is_there, place_append(call, op, child, appends));
-    if (is_there) {
-      Fstat look{.fd = Fd::anonymous(inode_of(op), O_RDONLY)};
-      TRY(const Fstat::Reply now, at(child, call, look));
-      return appended_before(op, now.stat);
-    }
-  }
-  if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-    if (done_before && op.xdata.contains(counter_keys::was_read)) {
-      TRY(const bool is_added, has_counters(call, inode_of(op), child, op.dict, done_before->dict));
-      if (is_added) return done_before;
-    }
-  return std::nullopt;
-}
-
-inline void forget_appends(std::vector<AppendRecord>& appends, Child child) {
-  std::erase_if(appends, [&](const AppendRecord& append) { return append.child == child; });
-}
-
 /// `reply` suggests that the file has left `child`. Looks the file up, and returns true if the fop
 /// must be sent again.
 /// sent  the copy of `op` that `child` got. Suspends; cost 1 to 3 round trips
 template <class F>
 Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent,
-                                          const Result<typename F::Reply>& reply, Child child,
-                                          std::vector<AppendRecord>& appends) {
+                                          const Result<typename F::Reply>& reply, Child child) {
   if constexpr (FdFop<F>)
     if (!reply && is_lock_lost(op.fd, reply.error())) return false;
   const bool is_refused = !reply && is_refusal<F>(reply.error());
@@ -168,11 +134,8 @@ Result<bool> MigrationClient::must_repeat(Call& call, const F& op, const F& sent
   TRY(const bool has_moved, is_elsewhere(call, inode_of(op), child, was_missing));
   if (has_moved) return true;
   if constexpr (FdFop<F>)
-    if ((reply || is_refused || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child)) {
-      TRY(const bool is_in_file, reply ? is_append_kept(call, sent.fd, appends) : false);
-      if (!is_in_file) forget_appends(appends, child);
+    if ((reply || is_refused || reply.error() == Errno::badfd) && drop_old_fd(call, op.fd, child))
       return true;
-    }
   if (reply && !AnyOf<F, Xattrop, Fxattrop>) {
     // A linkto file has answered, and a migration may have made it the file since.
     TRY(const bool is_still_linkto, has_left(call, inode_of(op), child));
@@ -223,7 +186,11 @@ Result<typename F::Reply> MigrationClient::on_file(Call& call, F& op) {
     TRY(PrePostReply reply, follow_file(call, asking));
     if (state_of(*inode_of(op)).cached == child) record_support(child, reply.xdata);
     return reply;
+  } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
+    return apply_once(call, op);
   } else {
+    if constexpr (std::same_as<F, Write>)
+      if (op.fd->flags() & O_APPEND) return apply_once(call, op);
     return follow_file(call, op);
   }
 }
@@ -246,13 +213,10 @@ template <class F>
 Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
   const InodePtr inode = inode_of(op);
   std::optional<typename F::Reply> done_before;
-  std::vector<AppendRecord> appends;
   const Nanos sent_at = std::same_as<F, Fsync> ? lane().now() : Nanos(0);
   for (int attempt = 1; attempt <= retry_limits::file_fop; ++attempt) {
     TRY(const Child child, lookup_.cached_of(call, inode));
     F copy = op;
-    TRY(auto known, reply_if_applied(call, copy, child, appends, done_before));
-    if (known) return *std::move(known);
     std::optional<LockSet> copy_lock;
     if (changes_mode(op)) {
       TRY(const bool is_here, keep_migration_mode(call, copy, inode, child, copy_lock));
@@ -267,17 +231,13 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
     TRY(const bool may_have_moved, reply        ? reached_old_location(call, copy, *reply, child)
                                    : is_refused ? is_suspect_refusal(call, copy, child)
                                                 : may_be_gone<F>(reply.error()));
-    if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-      if (reply && may_have_moved) done_before = *reply;
     Extent written;
     if constexpr (std::same_as<F, Write>) {
       if (reply) TRY_VOID(end_stream_if_migrating(copy, *reply));
       if (reply) written = extent_of(copy, *reply);
-      if (reply && (copy.fd->flags() & O_APPEND))
-        appends.push_back({child, written, !may_have_moved});
     }
     if (may_have_moved && (reply || attempt < retry_limits::file_fop)) {
-      TRY(const bool is_repeated, must_repeat(call, op, copy, reply, child, appends));
+      TRY(const bool is_repeated, must_repeat(call, op, copy, reply, child));
       if (is_repeated) continue;
     }
     if (!reply) {
@@ -289,7 +249,6 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
     if constexpr (MustReachBoth<F>) {
       if ((stat && phase_of(*stat) == Phase::migrating) || HasNoAttributes<F>) {
         TRY(const Propagation propagated, propagate(call, op, written, inode, child, copy_lock));
-        if (propagated == Propagation::dropped) forget_appends(appends, child);
         if (propagated != Propagation::done) {
           TRY(const bool has_moved, is_elsewhere(call, inode, child, true));
           if (has_moved) done_before = *reply;
@@ -299,14 +258,23 @@ Result<typename F::Reply> MigrationClient::follow_file(Call& call, F& op) {
         }
       }
     }
-    if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
-    TRY_VOID(unsynced_.record_and_check<F>(call, *inode, child, sent_at));
-    if constexpr (AnyOf<F, Setattr, Fsetattr>)
-      if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, *reply));
-    hide_migration_in<F>(*reply, xattrs_);
-    return reply;
+    return acknowledge(call, op, *std::move(reply), child, sent_at);
   }
   return raise(Errno::notconn, describe_pursuit(*inode));
+}
+
+/// Ends a fop whose effect is in the file, wherever that ends up. `child` has given the reply.
+template <class F>
+Result<typename F::Reply> MigrationClient::acknowledge(Call& call, const F& op,
+                                                       typename F::Reply reply, Child child,
+                                                       Nanos sent_at) {
+  const InodePtr inode = inode_of(op);
+  if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
+  TRY_VOID(unsynced_.record_and_check<F>(call, *inode, child, sent_at));
+  if constexpr (AnyOf<F, Setattr, Fsetattr>)
+    if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, reply));
+  hide_migration_in<F>(reply, xattrs_);
+  return reply;
 }
 
 /// As for an inode, but asks through the fd of `op` if it has one. Suspends; cost 1 round trip
@@ -346,3 +314,5 @@ Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
 }
 
 }  // namespace ashlar::distribute
+
+#include "xlators/cluster/distribute/migration/client_once.h"

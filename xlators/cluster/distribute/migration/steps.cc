@@ -9,6 +9,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/cluster/await_changes_key.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -233,6 +234,7 @@ Result<std::uint32_t> MigrationSteps::exchange_mode(
     Setattr op{.loc = Loc::of(inode), .valid = setattr_valid::mode};
     op.stbuf.mode = change(before);
     op.xdata.set_uint(setattr_keys::only_from_mode, expected & 07777);
+    op.xdata.set_int(cluster::await_changes_key, 1);  // the mode decides whether appends succeed
     TRY(const Setattr::Reply reply, at(child, own, op));
     const auto was = [&](std::uint32_t mode) { return ((reply.prestat.mode ^ mode) & 07777) == 0; };
     // The file already has the new mode if the request was resent after a lost reply.

@@ -75,6 +75,7 @@ class Transaction {
       reply = append_keys::with_verdict(op_, std::move(reply), is_sent_ && !is_refused_by_all_);
     if constexpr (AnyOf<F, Write, Fsync>)
       if (is_synchronous()) TRY_VOID(report_sync_error(reply.has_value()));
+    if (!reply && must_not_repeat_) return hide_absence(group_, std::move(reply.error()));
     // Distribute searches other subvolumes only for an object that is certainly gone. A brick that
     // was down may still have a directory that the others have removed, and create an entry in it.
     if constexpr (!std::same_as<F, Rename>)
@@ -523,6 +524,7 @@ class Transaction {
     const ChildSet ok = valid_successes(answers);
     ChildSet behind = (succeeded(answers) - ok) | failed(answers);
     record_effects(answers, ok);
+    must_not_repeat_ = may_have_taken_effect_once(group_, op_, answers);
     if constexpr (EntryWriteOrPut<F>)
       if (attempt_->observe(answers)) return decide(answers, ok, behind);
     if (!failed(answers).empty()) {
@@ -777,7 +779,7 @@ class Transaction {
   Answers<F> sync_failures_;  ///< Of a synchronous change; only the failures among them matter.
   bool others_wait_ = false;
   bool drops_condition_ = false;  ///< A stale replica could not evaluate that of the rename.
-  bool is_refused_by_all_ = false;
+  bool is_refused_by_all_ = false, must_not_repeat_ = false;
   bool lacks_good_replica_ = false;  ///< See forget_outdated_assessments().
   bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
 };

@@ -55,6 +55,26 @@ std::unexpected<Error> uncertain(const Group& group, const F& op, const Answers<
   return std::unexpected(std::move(error));
 }
 
+/// Whether the change is an append or an addition, and no quorum has refused it.
+template <Change F>
+bool may_have_taken_effect_once(const Group& group, const F& op, const Answers<F>& answers) {
+  bool is_once = Counts<F>;
+  if constexpr (std::same_as<F, Write>) is_once = (op.fd->flags() & O_APPEND) != 0;
+  if (!is_once) return false;
+  ChildSet refusers;
+  for (const std::size_t child : failed(answers))
+    if (!cluster::is_unanswered(answers[child]->error().code)) refusers.add(child);
+  return refusers.empty() || !group.quorum().is_met(refusers);
+}
+
+/// A file may have migrated together with such a change, and distribute would make it again after
+/// any error which says that the file is gone.
+inline std::unexpected<Error> hide_absence(const Group& group, Error error) {
+  if (error != Errno::stale && error != Errno::noent && error != Errno::badfd)
+    return std::unexpected(std::move(error));
+  return group.raise(Errno::notconn, "the change may have taken effect: " + describe(error));
+}
+
 /// The error for a fop that too few children carried out. ENOENT and ESTALE count only from a
 /// quorum: a child may have been down when the object was created, and distribute would search
 /// elsewhere.

@@ -18,6 +18,7 @@
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"
 #include "protocol/streams/keys.h"
+#include "xlators/storage/posix/data/migration_ends.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -282,6 +283,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     if (is_atomic) lock = std::unique_lock(target.object().update);
     TRY_VOID(target.resolve_open());
     TRY_VOID(check_not_stray(*brick_, call, op, target));
+    TRY_VOID(check_not_migrating(*brick_, op.xdata, target));
     if (lacks_space && !is_within_allocated(target.before(), op.offset, end - op.offset) &&
         !(counted && counted->shrinks(target.node())))
       return fail(Errno::nospc, name());

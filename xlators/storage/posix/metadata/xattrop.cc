@@ -6,6 +6,7 @@
 #include "protocol/disperse/checkpoint.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "xlators/storage/posix/data/migration_ends.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/requests.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -117,6 +118,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
     // Request keys in the xdata need the attributes; the counters alone do not.
     const bool needs_stat = !op.xdata.empty();
     TRY_VOID(needs_stat ? target.resolve() : target.resolve_quickly());
+    TRY_VOID(check_not_migrating(*brick_, op.xdata, target));
     DictReply reply;
     {
       std::lock_guard lock(target.object().update);

@@ -3,6 +3,6 @@ test('distribute', executable('distribute_test', 'attributes_test.cc', 'durabili
   'race_test.cc', 'rebalance_test.cc', 'rebalance_task_test.cc', 's3_keys_test.cc', 'shared_folder_test.cc', 'space_test.cc',
   'moved_files_test.cc', 'lost_locks_test.cc', 'hidden_files_test.cc', 'interrupted_rename_test.cc', 'mds_test.cc',
   'replicated_source_test.cc', 'idle_descriptors_test.cc', 'unknown_target_test.cc', 'stray_writes_test.cc',
-  'late_client_test.cc', 'failed_request_test.cc', 'rival_copies_test.cc',
+  'late_client_test.cc', 'failed_request_test.cc', 'rival_copies_test.cc', 'apply_once_test.cc',
   objects: distribute_module.extract_all_objects(recursive: false), link_whole: distribute_lib,
   override_options: jumbo, dependencies: [rpc_dep, check_protocol_dep, places_dep, gtest_main_dep]), timeout: 600)
