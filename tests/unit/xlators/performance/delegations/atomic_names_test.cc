@@ -8,6 +8,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/names/name_hold.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/names/trash_directory.h"
 #include "protocol/snapshot.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
@@ -262,6 +263,44 @@ TEST_P(AtomicNamesTest, AWaitingRequestDoesNotKeepItsLostClientAnOwner) {
     b.send(Lookup{.loc = directory});
     EXPECT_EQ(total("rollbacks"), last());
     calls.join();
+  });
+}
+
+TEST_P(AtomicNamesTest, ARolledBackUnlinkTakesTheFileOutOfTheTrashWithItsMode) {
+  volume.options["features.trash"] = "on";
+  run_with_files([&](App& a, App& b) {
+    a.send(Unlink{.loc = entry(a, "d/new")});
+    a.chmod(a.at("d").inode, 0700);  // the trash now hides the files that it keeps
+    a.chmod(a.at("d/old").inode, 0644);
+    this_fiber::sleep_for(5s);
+    interrupt(a, Unlink{.loc = entry(a, "d/old")});
+    restart_bricks();
+    EXPECT_EQ(b.read("d/old"), "old");
+    EXPECT_EQ(total("rollbacks"), last());
+    for (const Brick& brick : volume.bricks) {
+      struct stat st{};
+      ASSERT_EQ(::stat((brick.path + "/d/old").c_str(), &st), 0);
+      EXPECT_EQ(st.st_mode, S_IFREG | 0644U);
+      EXPECT_EQ(st.st_nlink, 2U) << "the name and the handle";
+    }
+    EXPECT_EQ(b.names(".trashcan/d").size(), 1U);
+  });
+}
+
+TEST_P(AtomicNamesTest, ABrickThatCannotUndoAMoveToTheTrashIsAskedForNoRecord) {
+  volume.options["features.trash"] = "on";
+  run_with_files([&](App& a, App&) {
+    int recorded = 0;
+    tap(a, 1).on_request = [&](std::string_view, Dict& xdata) {
+      recorded += xdata.contains(name_votes::change_key);
+    };
+    a.send(replacement(a));
+    EXPECT_EQ(recorded, 1);
+    tap(a, 0).on_reply = [](std::string_view, Dict& xdata) { xdata.erase(trash::records_key); };
+    restart_bricks();
+    a.send(Unlink{.loc = entry(a, "d/old")});
+    EXPECT_EQ(recorded, 1);
+    tap(a, 1).on_request = {};
   });
 }
 
