@@ -56,6 +56,7 @@ PROGRAMS = {
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),
+    "commit-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_filter=*ACommitStays*"),
     "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
                            "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",

@@ -27,6 +27,12 @@ inline ChildSet outdated_in(const Group& group, const HeldLock& held) {
   return found;
 }
 
+/// Those of `members` that lack a committed change of names, although they have the version.
+inline ChildSet behind_in(const HeldLock& held, ChildSet members) {
+  if (!held.inode()->is_dir()) return {};
+  return without_late_commit(members, [&](std::size_t child) { return held.xattrs_of(child); });
+}
+
 /// Whether bricks with the same version of a directory may have lost different changes of it, and
 /// too few of them are verified to decide.
 inline bool are_names_in_doubt(const Group& group, ChildSet members) {

@@ -46,6 +46,11 @@ inline constexpr std::uint64_t unfilled_bit = std::uint64_t{1} << 61;
 /// until heal has compared them.
 inline constexpr std::uint64_t outdated_bit = std::uint64_t{1} << 60;
 
+/// Added to the dirty data counter of a directory on the bricks that have an interrupted change of
+/// its names, before a client commits that change without the other bricks. Unlike a new version,
+/// this needs no lock.
+inline constexpr std::uint64_t late_commit_step = std::uint64_t{1} << 40;
+
 /// The trusted.ec xattrs of an object on one brick. Bricks with equal version and size have
 /// consistent fragments. See docs/internals/erasure-coding.md.
 struct EcXattrs {
@@ -59,8 +64,19 @@ struct EcXattrs {
   bool is_healing() const { return (version.data & healing_bit) != 0; }
   bool is_unfilled() const { return (dirty.data & unfilled_bit) != 0; }
   bool is_outdated() const { return (dirty.data & outdated_bit) != 0; }
+  bool has_late_commit() const { return dirty.data % outdated_bit >= late_commit_step; }
   bool fits(const EcXattrs& other) const { return version == other.version && size == other.size; }
 };
+
+/// Those `members` of a directory that have missed a change which others of them have; see
+/// `late_commit_step`. `xattrs_of` returns the EcXattrs of a child.
+template <class XattrsOf>
+cluster::ChildSet without_late_commit(cluster::ChildSet members, XattrsOf xattrs_of) {
+  cluster::ChildSet lacking;
+  for (const std::size_t child : members)
+    if (!xattrs_of(child).has_late_commit()) lacking.add(child);
+  return lacking == members ? cluster::ChildSet() : lacking;
+}
 
 /// The largest subset of `having` with equal version and size; `xattrs` is indexed by child. A zero
 /// version means an empty object that heal has just created or that never changed; it does not

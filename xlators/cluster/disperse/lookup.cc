@@ -180,6 +180,9 @@ Disperse::Known Disperse::learn(Inode& inode, const Answers<Lookup>& answers, Ch
   state.outdated = inode.is_dir() ? group_.needed_although_reverted(known.up_to_date) : ChildSet();
   for (const std::size_t child : known.up_to_date)
     if (xattrs[child].is_outdated()) state.outdated.add(child);
+  if (inode.is_dir())
+    state.outdated |= without_late_commit(known.up_to_date - state.outdated,
+                                          [&](std::size_t child) { return xattrs[child]; });
   if (const HeldLockPtr held = locks_.present(inode)) known.size = held->size();
   // Without enough verified bricks the file may have to be rolled back, which takes the lock.
   else if (inode.type() != S_IFREG ||

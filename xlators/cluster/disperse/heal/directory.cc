@@ -290,7 +290,8 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
       TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
   const ChildSet unfilled = unfilled_in(held);
   const ChildSet witnesses = (members - unfilled).empty() ? members : members - unfilled;
-  const ChildSet current = members - outdated_in(group_, held);
+  ChildSet current = members - outdated_in(group_, held);
+  current -= behind_in(held, current);
   ChildSet candidates = having & (current.empty() ? members : current), same;
   bool is_kept = false;
   // After an interrupted rename, the file that was to be replaced may already be lost. The other

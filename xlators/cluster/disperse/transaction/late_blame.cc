@@ -4,7 +4,7 @@
 namespace ashlar::disperse {
 
 /// Versions change only under the directory's lock, which the caller may hold. The directory is
-/// therefore only listed for heal at once, and gets its new version in the background.
+/// therefore marked with `late_commit_step` at once, and gets its new version in the background.
 /// cost  1 round trip for each directory. Suspends.
 Result<Void> Disperse::blame_for_name_change(const name_votes::Effect& effect, ChildSet done) {
   const auto raise_version = [this, done](const InodePtr& directory) -> Result<Void> {
@@ -19,7 +19,7 @@ Result<Void> Disperse::blame_for_name_change(const name_votes::Effect& effect, C
     const InodePtr directory = inodes().intern(gfid, S_IFDIR);
     Call call;
     Xattrop mark{.loc = Loc::of(directory), .flags = XattropFlags::add64};
-    mark.dict.set_bytes(keys::dirty, encode(Counters{.data = 1, .metadata = 1}));
+    mark.dict.set_bytes(keys::dirty, encode(Counters{.data = late_commit_step, .metadata = 1}));
     if (succeeded(group_.wind_all(done, call, mark)) != done || nursery_.is_closing())
       return raise(Errno::notconn);
     nursery_.spawn([this, raise_version, directory] {

@@ -53,6 +53,7 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
     }
     good_bricks_.learn(state, held->members(), asked_at);
     state.outdated = outdated_in(group_, *held);
+    state.outdated |= behind_in(*held, held->members() - state.outdated);
     state.has_dirty_attributes = false;
     for (const std::size_t child : held->members())
       state.has_dirty_attributes |= held->xattrs_of(child).dirty.metadata != 0;

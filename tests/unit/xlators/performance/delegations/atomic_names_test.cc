@@ -225,6 +225,30 @@ TEST_P(AtomicNamesTest, AChangeThatWasSeenWithoutOneBrickStaysWhenThatBrickRetur
   });
 }
 
+TEST_P(AtomicNamesTest, ACommitStaysAlthoughItsClientDiesAtOnce) {
+  run_with_files([&](App& a, App& b) {
+    interrupt(a, Rename{.from = entry(a, "d/new"), .to = a.name("d/other")});
+    stop_brick(last());
+    this_fiber::sleep_for(2s);
+    for (std::size_t brick = 0; brick < last(); ++brick) {
+      tap(b, brick).failing_fop = Inodelk::name;
+      tap(b, brick).failure = Errno::notconn;
+    }
+    EXPECT_EQ(b.error_of("d/other"), Errno::ok);
+    this_fiber::sleep_for(2s);
+    unmount(b);
+    start_brick(last());
+    this_fiber::sleep_for(15s);
+    App c = mount("c", "off");
+    for (int look = 0; look < 2; ++look) {
+      EXPECT_EQ(c.error_of("d/new"), Errno::noent);
+      EXPECT_EQ(c.names("d"), (Names{"old", "other"}));
+      this_fiber::sleep_for(15s);  // for the client's heal
+    }
+    EXPECT_FALSE(std::filesystem::exists(volume.bricks[last()].path + "/d/new"));
+  });
+}
+
 TEST_P(AtomicNamesTest, ACompetingBallotDoesNotHideABrickThatLacksTheChange) {
   run_with_files([&](App& a, App& b) {
     name_votes::Proposal rival{.vote = {.ballot = std::uint64_t{1} << 50}};
