@@ -61,12 +61,12 @@ void LockHistory::add(const Gfid& gfid, const LockSummary& ended) {
 void LockHistory::add_gap(const Gfid& gfid) { use(gfid).has_gap = true; }
 
 bool LockHistory::allows_reclaim(const Gfid& gfid, const LockSummary& wanted,
-                                 const std::vector<LockSummary>& held) const {
+                                 const std::vector<LockSummary>& held, bool needs_record) const {
   std::vector<ByteRange> unproven = {wanted.range};
   for (const LockSummary& lock : held)
     if (is_as_strong(lock, wanted)) subtract(unproven, lock.range);
   const auto place = places_.find(gfid);
-  if (place == places_.end()) return unproven.empty() || !has_forgotten_files_;
+  if (place == places_.end()) return unproven.empty() || !(has_forgotten_files_ || needs_record);
   const File& file = *place->second;
   for (const LockSummary& lock : file.ended | std::views::reverse) {
     const auto overlaps = [&](const ByteRange& range) { return range.overlaps(lock.range); };
@@ -78,7 +78,7 @@ bool LockHistory::allows_reclaim(const Gfid& gfid, const LockSummary& wanted,
       subtract(unproven, lock.range);
     }
   }
-  return unproven.empty() || !file.has_gap;
+  return unproven.empty() || !(file.has_gap || needs_record);
 }
 
 }  // namespace ashlar::locks

@@ -22,8 +22,9 @@ class LockHistory {
   void add_gap(const Gfid& file);
   /// True if no lock that conflicts with `wanted` has ended since its owner last held the bytes.
   /// held  the locks that the owner has on the file now
+  /// needs_record  an empty history proves nothing, because it may begin after the lock was lost
   bool allows_reclaim(const Gfid& file, const LockSummary& wanted,
-                      const std::vector<LockSummary>& held) const;
+                      const std::vector<LockSummary>& held, bool needs_record = false) const;
 
  private:
   struct File {

@@ -7,6 +7,7 @@
 // through the locked file, however, and a lock often guards other files. A mount that expects a
 // successor therefore has its locks kept for Locks::keep_time after its connection has ended.
 #include "protocol/cluster/lock_restore.h"
+#include "protocol/cluster/lock_resume.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {
@@ -75,7 +76,8 @@ Errno Locks::reclaim(InodeLocks& locks, const PosixLock& wanted, const Lk& op) {
   const std::optional<std::int64_t> proof = op.xdata.get_int(lock_restore::key);
   const auto is_allowed = [&] {
     return proof == std::to_underlying(lock_restore::Proof::quorum) ||
-           history_.allows_reclaim(locks.inode.gfid(), wanted.summary(), held);
+           history_.allows_reclaim(locks.inode.gfid(), wanted.summary(), held,
+                                   op.xdata.contains(lock_resume::key));
   };
   bool is_granted = is_allowed() && !locks.posix.conflict(wanted);
   if (is_granted) {

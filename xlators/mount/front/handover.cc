@@ -8,6 +8,7 @@
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
+#include "protocol/cluster/lock_resume.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"
@@ -28,11 +29,13 @@ Flock flock_of(const LockRecord& lock, std::uint32_t type) {
           .lk_owner = lock.owner};
 }
 
-Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::uint32_t type) {
+Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::uint32_t type,
+                  bool follows_crash = false) {
   Call call{.pid = static_cast<std::int32_t>(record.pid), .lk_owner = record.owner};
   Lk lk{.fd = fd, .cmd = LockCmd::setlk, .flock = flock_of(record, type)};
   if (type != Flock::unlock) {
     lk.xdata.set_int(keys::lock_reclaim, 1);
+    if (follows_crash) lk.xdata.set_int(lock_resume::key, 1);
     if (record.is_kept) lk.xdata.set_int(lock_keys::keep, 1);
     if (record.is_mandatory) lk.xdata.set_uint(keys::lock_mode, 1);
   }
@@ -138,8 +141,9 @@ void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, c
              fd->gfid().text(), describe(moved.error()));
 }
 
-Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record) {
-  Result<Void> taken = lock(graph, fd, record, record.type);
+Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record,
+                          bool follows_crash) {
+  Result<Void> taken = lock(graph, fd, record, record.type, follows_crash);
   if (!taken && taken.error() == Errno::again) taken.error().detail = lock_keys::reclaim_refusal;
   return taken;
 }

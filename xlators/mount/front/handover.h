@@ -47,8 +47,10 @@ Result<std::string> read_lockinfo(Graph& graph, const FdPtr& fd);
 void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, const Log& log);
 /// Requests a lock that the application holds. Where the bricks have moved it, that changes nothing
 /// there, but the graph learns what to reclaim after a reconnect. Suspends.
+/// follows_crash  the process that had the lock may have lost it; see lock_resume::key
 /// errors  again: another client has the lock · those of LK
-Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record);
+Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record,
+                          bool follows_crash = false);
 
 /// Transfers open files from one graph to the next.
 class Handover {

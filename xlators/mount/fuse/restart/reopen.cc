@@ -26,16 +26,17 @@ Result<FdPtr> reopen(Bridge& bridge, const FdPtr& old, bool is_dir) {
 }
 
 /// A brick may not have noticed yet that the process which had the locks has ended.
-Result<Void> restore_locks(Bridge& bridge, const Handle& handle, const std::string& lockinfo) {
+Result<Void> restore_locks(Bridge& bridge, const Handle& handle, const std::string& lockinfo,
+                           bool follows_crash) {
   constexpr Nanos retry_time = std::chrono::seconds(1), interval = std::chrono::milliseconds(20);
   Graph& graph = *bridge.graph_->graph;
   front::move_locks_to(graph, handle.fd, lockinfo, bridge.log_);
   const Nanos end = bridge.lane_.now() + retry_time;
   for (const front::LockRecord& record : bridge.locks_of(handle)) {
-    Result<Void> taken = front::reclaim_lock(graph, handle.fd, record);
+    Result<Void> taken = front::reclaim_lock(graph, handle.fd, record, follows_crash);
     while (!taken && taken.error() == Errno::again && bridge.lane_.now() < end &&
            this_fiber::sleep_for(interval) != Wake::canceled)
-      taken = front::reclaim_lock(graph, handle.fd, record);
+      taken = front::reclaim_lock(graph, handle.fd, record, follows_crash);
     if (!taken)
       return fail(taken.error().code, "fuse",
                   fmt::format("cannot reclaim a lock: {}", describe(taken.error())));

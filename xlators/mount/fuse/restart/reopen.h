@@ -20,9 +20,10 @@ void run_in_parallel(std::size_t count, const std::function<void(std::size_t)>& 
 Result<FdPtr> reopen(Bridge& bridge, const FdPtr& old, bool is_dir);
 
 /// Brings the recorded locks of the handle to its fd. The bricks move them if `lockinfo` is not
-/// empty. Suspends.
+/// empty. After a crash, only the locks of which the bricks have a record come back. Suspends.
 /// errors  again: another client has one of them · those of LK
-Result<Void> restore_locks(Bridge& bridge, const Handle& handle, const std::string& lockinfo);
+Result<Void> restore_locks(Bridge& bridge, const Handle& handle, const std::string& lockinfo,
+                           bool follows_crash = false);
 
 /// Makes all later requests on the handle fail, closes its file on the bricks, and logs `why`.
 void break_handle(Bridge& bridge, Handle& handle, const Error& why);

@@ -194,7 +194,7 @@ Result<Void> Takeover::acquire_locks(Handle& handle) {
     const auto found = std::ranges::lower_bound(stop_->lockinfo, std::pair(handle.id, lockinfo));
     if (found != stop_->lockinfo.end() && found->first == handle.id) lockinfo = found->second;
   }
-  return restore_locks(bridge_, handle, lockinfo);
+  return restore_locks(bridge_, handle, lockinfo, !inheritance_.is_planned);
 }
 
 /// The bricks keep a crashed client's delegation of POSIX locks, which excludes all other clients.

@@ -1,4 +1,5 @@
 // POSIX locks that are kept after a disconnect, and locks that are reclaimed.
+#include "protocol/cluster/lock_resume.h"
 #include "protocol/lock_keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 #include "xlators/features/locks/locks.h"
@@ -113,6 +114,18 @@ TEST_F(ReclaimTest, ALockIsNotReclaimedWhereItsFileHasMigrated) {
     Call migrator{.pid = pids::rebalance};
     EXPECT_EQ(code(send(migrator, Open{.loc = Loc::of(file)})), Errno::ok);
     EXPECT_EQ(reclaim("a", Flock::write, {}), Errno::again);
+  });
+}
+
+TEST_F(ReclaimTest, AMountThatHasCrashedRegainsOnlyTheLocksOfWhichTheBrickHasARecord) {
+  with_locks([&] {
+    const auto resume = [&](Range range) {
+      return ask(connect("a"), Flock::write, range, {keys::lock_reclaim, lock_resume::key});
+    };
+    EXPECT_EQ(resume({0, 1}), Errno::again);
+    lose("a", Flock::write, {0, 1}, {lock_keys::keep});
+    EXPECT_EQ(resume({1, 1}), Errno::again);
+    EXPECT_EQ(resume({0, 1}), Errno::ok);
   });
 }
 
