@@ -2,6 +2,7 @@
 // show a migration (docs/internals/migration.md).
 #include <algorithm>
 
+#include "protocol/cluster/initial_times.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -146,7 +147,7 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
   return false;
 }
 
-/// Creates the object under its first name with all xattrs in one request, because the copy on the
+/// Creates the object under its first name with all xattrs and times in one request, because the copy on the
 /// hashed subvolume is the one that stays if this process dies.
 /// Suspends; cost 2 to 3 round trips
 Result<Void> Migrator::make_special(Job& job) {
@@ -156,6 +157,7 @@ Result<Void> Migrator::make_special(Job& job) {
   Dict xdata;
   for (const auto& [key, value] : xattrs)
     if (!is_local_xattr(key.text()) || key.text() == keys::mdata.text) xdata.set(key, value);
+  xdata.set_iatt(initial_times::key, job.stat);
   xdata.set_gfid(keys::gfid_req, job.inode->gfid());
   xdata.set_text(DictKey(xattrs_.linkto), child_name(job.source));
   xdata.set_text(keys::internal_fop, "yes");

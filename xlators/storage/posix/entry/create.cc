@@ -3,6 +3,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "protocol/cluster/initial_times.h"
 #include "protocol/entry_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
@@ -132,6 +133,12 @@ Result<Void> initialize_object(const Creation& creation, const Node& node, std::
     }
   }
   TRY_VOID(set_requested_xattrs(creation, node, XATTR_CREATE));
+  if (const Iatt* wanted = creation.xdata.get_iatt(initial_times::key)) {
+    const timespec times[2] = {{.tv_sec = wanted->atime.sec, .tv_nsec = wanted->atime.nsec},
+                               {.tv_sec = wanted->mtime.sec, .tv_nsec = wanted->mtime.nsec}};
+    if (const Errno dated = node.set_times(times); dated != Errno::ok)
+      return creation.brick.fail(dated);
+  }
   const std::string_view bytes(reinterpret_cast<const char*>(creation.gfid.bytes.data()), 16);
   const Errno identified = node.set_xattr(names::gfid, bytes, XATTR_CREATE);
   if (identified != Errno::ok) return creation.brick.fail(identified);

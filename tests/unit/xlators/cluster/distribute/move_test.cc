@@ -832,6 +832,28 @@ TEST_F(FileMove, ASymbolicLinkKeepsXattrsAndTimesWhenItsMoverDies) {
   });
 }
 
+TEST_F(FileMove, ASymbolicLinkWithoutMdataKeepsItsTimesWhenItsMoverDies) {
+  static const XlatorModule module = {xlator_abi_hash(), "test/dies-after-symlink",
+                                      &XlatorFactory<DiesAfterSymlink>::make,
+                                      &XlatorFactory<DiesAfterSymlink>::options};
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old = name_on(0, "", "old"), name = name_on(1, "", "new");
+    ASSERT_TRUE(user.symlink(old, "somewhere"));
+    ASSERT_TRUE(user.rename(old, name));
+    ASSERT_EQ(xattr_on(0, name, "trusted.glusterfs.mdata"), "");
+    const timespec times[2] = {{.tv_sec = 1'000'000}, {.tv_sec = 1'000'000}};
+    ASSERT_EQ(::utimensat(AT_FDCWD, on_brick(0, name).c_str(), times, AT_SYMLINK_NOFOLLOW), 0);
+    above_leaves = &module;
+    PathClient dying = client();
+    ASSERT_FALSE(move(dying, graph_of_last_client(), name));
+    above_leaves = nullptr;
+    PathClient next = client();
+    ASSERT_TRUE(move(next, graph_of_last_client(), name));
+    EXPECT_EQ(next.stat(name).value().mtime.sec, 1'000'000);
+  });
+}
+
 /// Two dispersed groups, on the first of which a mover died while some bricks had a new mode.
 class HalfMoved : public MoveTest {
  public:
