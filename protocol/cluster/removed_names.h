@@ -15,7 +15,8 @@
 namespace ashlar::removed_names {
 
 /// In a READDIR or READDIRP: a period in nanoseconds. If the reply ends the directory, it has an
-/// encoded Report under this key, of the names that were removed within that period.
+/// encoded Report under this key, of the names that were removed within that period. A negative
+/// value asks for the report of its absolute value in any reply.
 inline constexpr KeyName key{"ashlar.removed-names"};
 
 /// Times are ages, so the clocks of the brick and the client need not agree.

@@ -42,8 +42,8 @@ bool ReaddirFops::is_offset_of_moved_file(std::uint64_t offset) {
 }
 
 bool ReaddirFops::may_have_missed_files(ListedNames& shown) {
-  return shown.coverage() == Coverage::unreported ||
-         (shown.coverage() != Coverage::partial && !shown.missing(1).empty());
+  return shown.coverage() == Coverage::unreported || shown.coverage() == Coverage::partial ||
+         !shown.missing(1).empty();
 }
 
 /// Reads entries of one subvolume, and at its end the names that it has removed since the listing
@@ -118,6 +118,27 @@ Result<std::optional<Iatt>> ReaddirFops::find_suspect(const Call& call, const Lo
   return place.stat;
 }
 
+/// Whether a file has recently left a subvolume. A listing whose beginning is unknown may have
+/// omitted or repeated it. Suspends; cost 1 round trip, and a lookup of each removed name
+Result<bool> ReaddirFops::have_files_moved(Call& call, const FdPtr& fd, ListedNames& shown) {
+  constexpr Nanos recent = std::chrono::minutes(10);
+  Readdirp ask{.fd = fd, .size = 1024};
+  ask.xdata.set_int(removed_names::key, -(lane().now() - shown.began_at() + recent).count());
+  for (const auto& answer :
+       parallel(all_, [&](Child child) { return send(call, ask, child, 0); })) {
+    TRY(const auto reply, unless_gone(answer));
+    const auto text = reply ? reply->xdata.get_bytes(removed_names::key) : std::nullopt;
+    const auto report = removed_names::Report::decode(text.value_or(""));
+    if (!report) continue;
+    for (const removed_names::Report::Removal& removal : report->removals) {
+      Call own = as_root(call);
+      TRY(const Place place, lookup_.find(own, Loc::of(fd->inode(), removal.name), {}));
+      if (place.exists()) return true;
+    }
+  }
+  return false;
+}
+
 /// Returns the next of the missed entries, without attributes.
 /// Suspends; cost a parallel lookup of each, and see suspect_all_names
 Result<Readdirp::Reply> ReaddirFops::read_moved_files(Call& call, const Readdirp& op) {
@@ -125,7 +146,10 @@ Result<Readdirp::Reply> ReaddirFops::read_moved_files(Call& call, const Readdirp
   const InodePtr directory = op.fd->inode();
   ListedNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
   if (shown.coverage() == Coverage::partial) {
-    if ((op.offset & 1) != 0) return Readdirp::Reply{.at_end = true};
+    TRY(const bool is_incomplete, is_offset_of_moved_file(op.offset)
+                                      ? (op.offset & 1) == 0
+                                      : have_files_moved(call, op.fd, shown));
+    if (!is_incomplete) return Readdirp::Reply{.at_end = true};
     return raise(Errno::stale, fmt::format("<gfid:{}>: files have migrated during a listing that "
                                            "another descriptor began; list the directory again",
                                            directory->gfid().text()));

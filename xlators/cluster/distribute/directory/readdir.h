@@ -68,6 +68,7 @@ class ReaddirFops : Component {
   static bool may_have_missed_files(ListedNames& shown);
   Result<Readdirp::Reply> read_moved_files(Call& call, const Readdirp& op);
   Result<std::optional<Iatt>> find_suspect(const Call& call, const Loc& loc, ListedNames& shown);
+  Result<bool> have_files_moved(Call& call, const FdPtr& fd, ListedNames& shown);
   Result<Void> suspect_all_names(Call& call, const FdPtr& fd);
 
   Directories& directories_;

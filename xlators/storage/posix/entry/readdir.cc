@@ -258,9 +258,9 @@ Readdir::Reply find_listed_names(int dirfd, bool is_root, std::string_view list)
 /// Adds to the last reply of a listing the names that migrations have removed, if `op` asks.
 void report_removals(RemovalLog& log, const Readdir& op, Nanos now, Readdir::Reply& reply) {
   const auto period = op.xdata.get_int(removed_names::key);
-  if (period && (reply.at_end || reply.entries.empty()))
-    reply.xdata.set_bytes(removed_names::key,
-                          log.report(op.fd->gfid(), Nanos(*period), now).encode());
+  if (!period || (*period >= 0 && !reply.at_end && !reply.entries.empty())) return;
+  const Nanos length(std::abs(std::max(*period, -INT64_MAX)));
+  reply.xdata.set_bytes(removed_names::key, log.report(op.fd->gfid(), length, now).encode());
 }
 
 /// Erases the entries that were removed before they could be examined, and returns whether there

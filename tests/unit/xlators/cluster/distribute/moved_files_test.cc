@@ -99,6 +99,22 @@ TEST_F(MovedFiles, AreNotLeftOutSilentlyByAnotherDescriptor) {
   });
 }
 
+TEST_F(MovedFiles, FailAListingThatHasLostItsState) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::vector<std::string> names = make_files(user);
+    StepwiseReader reader{user};
+    while (reader.names.empty()) ASSERT_TRUE(reader.step());
+    StepwiseReader before{.user = user, .offset = reader.offset, .names = reader.names};
+    EXPECT_EQ(before.finish(), names);
+    move_all(names);
+    StepwiseReader after{.user = user, .offset = reader.offset};
+    Result<Void> outcome = Void{};
+    while (outcome && !after.at_end) outcome = after.step();
+    EXPECT_TRUE(!outcome && outcome.error() == Errno::stale);
+  });
+}
+
 TEST_F(MovedFiles, ABrickReportsHowFarBackItKnowsItsRemovals) {
   using std::chrono::seconds;
   with(1, [&] {
