@@ -7,7 +7,7 @@
 // through the locked file, however, and a lock often guards other files. A mount that expects a
 // successor therefore has its locks kept for Locks::keep_time after its connection has ended.
 #include "protocol/cluster/lock_restore.h"
-#include "protocol/cluster/lock_resume.h"
+#include "protocol/mount/lock_resume.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

@@ -8,10 +8,10 @@
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/lock_resume.h"
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"
+#include "protocol/mount/lock_resume.h"
 #include "protocol/mount/unwritten.h"
 
 namespace ashlar::front {

@@ -2,7 +2,7 @@
 // show a migration (docs/internals/migration.md).
 #include <algorithm>
 
-#include "protocol/cluster/initial_times.h"
+#include "protocol/brick/initial_times.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -147,8 +147,8 @@ Result<bool> Migrator::drop_special_copies(Job& job) {
   return false;
 }
 
-/// Creates the object under its first name with all xattrs and times in one request, because the copy on the
-/// hashed subvolume is the one that stays if this process dies.
+/// Creates the object under its first name with all xattrs and times in one request, because the
+/// copy on the hashed subvolume is the one that stays if this process dies.
 /// Suspends; cost 2 to 3 round trips
 Result<Void> Migrator::make_special(Job& job) {
   Call call = call_;
