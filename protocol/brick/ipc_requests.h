@@ -16,6 +16,7 @@
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/late_clients.h"
 #include "protocol/cluster/lead.h"
+#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
@@ -99,6 +100,7 @@ inline constexpr auto table = [] {
       {lead::release_ipc, "release lead", any_client},
       {lead::state_ipc, "query lead", any_client},
       {lead::force_ipc, "force lead", own_process},
+      {linkto_writes::support_ipc, "migration support", any_client},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", writing_client},
       {lost_writes::known_crash_ipc, "query known crash", own_process},

@@ -49,19 +49,24 @@ PROGRAMS = {
                       "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
     "names-sweep": (CLUSTER_SIM, "--volume disperse3,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a,create d/b:rename d/a d/b:client'"),
+    "trash-sweep": (CLUSTER_SIM, "--volume replica3,trash,caches,read,defaults "
+                    "--sweep 'mkdir d,create d/a:unlink d/a:client'"),
     # For a fault that random histories do not show.
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),
+    "commit-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_filter=*ACommitStays*"),
     "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
                            "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
                            "--gtest_filter=WriteBehindTest.*"),
+    "truncation-tests": ("tests/unit/xlators/features/shard/shard_test", "--gtest_filter=InterruptedTruncation.*"),
     "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
     "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
                       "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
+    "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }
