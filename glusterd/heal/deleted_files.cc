@@ -121,10 +121,10 @@ Outcome<Void> check_deleted_files(Bricks& bricks, const Volume& volume, const Vo
   };
   for (const std::string& files : parallel(brick_sets(volume), at_risk_in))
     if (!files.empty())
-      return refuse(fmt::format(
-          "files that are deleted but still open are not healed, and would have too few copies "
-          "for the new replica count, including {}. {}",
-          files, deleted_files_remedy));
+      return refuse(
+          fmt::format("files that are deleted but still open would have too few copies "
+                      "for the new replica count, including {}. {}",
+                      files, deleted_files_remedy));
   return Void{};
 }
 

@@ -14,7 +14,8 @@
 namespace ashlar::glusterd {
 
 inline constexpr const char* deleted_files_remedy =
-    "Restart the programs that have these files open; 'lsof +L1' on the clients lists them";
+    "Wait until self-heal has restored these files, or restart the programs that have them open; "
+    "'lsof +L1' on the clients lists them";
 
 /// Names the first few of the files that have a quorum only with the leaving bricks, or returns an
 /// empty text. Suspends.

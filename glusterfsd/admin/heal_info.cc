@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "glusterfsd/admin/heal_index.h"
+#include "protocol/brick/deleted_survey.h"
 #include "protocol/cluster/heal_stamp.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
@@ -82,10 +83,12 @@ Result<BrickIndex> read_brick_index(Graph& graph, Xlator& leaf, BrickIndex index
   return index;
 }
 
-void add_root(BrickIndex& index) {
-  const auto place = std::ranges::lower_bound(index.gfids, Gfid::root());
-  if (place == index.gfids.end() || !place->is_root()) index.gfids.insert(place, Gfid::root());
+void add_entry(BrickIndex& index, const Gfid& gfid) {
+  const auto place = std::ranges::lower_bound(index.gfids, gfid);
+  if (place == index.gfids.end() || *place != gfid) index.gfids.insert(place, gfid);
 }
+
+void add_root(BrickIndex& index) { add_entry(index, Gfid::root()); }
 
 /// No index lists the root of a new brick of a dispersed set. Only its version shows the need.
 void add_unlisted_root(std::vector<Result<BrickIndex>>& indices) {
@@ -128,20 +131,38 @@ void add_running_heal(Graph& graph, Xlator& group, std::vector<Result<BrickIndex
   }
 }
 
-std::string_view heal_state_of(Graph& graph, Xlator& group, const Gfid& gfid) {
-  const Result<Dict> dict = get_xattr(group, graph.inodes().intern(gfid), heal_names::info);
-  // Skip a deleted file; the daemon drops it from the index. After any other error the state is
+std::string_view heal_state_of(Graph& graph, Xlator& group, const Gfid& gfid, bool is_deleted) {
+  Call call = deleted_files::reaching(heal_tool_call(), is_deleted);
+  Getxattr op{.loc = Loc::of(graph.inodes().intern(gfid)), .name_ = std::string(heal_names::info)};
+  const Result<Getxattr::Reply> reply = group.fop(call, op);
+  // Skip a file that is gone; the daemon drops it from the index. After any other error the state is
   // unknown, so the file is listed.
-  if (!dict) return dict.error() == Errno::noent || dict.error() == Errno::stale ? "" : "heal";
-  const std::string_view text = dict->get_text(heal_names::state).value_or("");
+  if (!reply) return reply.error() == Errno::noent || reply.error() == Errno::stale ? "" : "heal";
+  const std::string_view text = reply->dict.get_text(heal_names::state).value_or("");
   for (const std::string_view state : {"heal", "split-brain", "possibly-healing"})
     if (text == state || text == std::string(state) + "-pending") return state;
   return "";
 }
 
+/// Adds the deleted files that are in use to the indices of the bricks that have them.
+deleted_files::Survey add_deleted_files(Xlator& group, std::vector<Result<BrickIndex>>& indices) {
+  Result<deleted_files::Survey> survey =
+      deleted_files::survey(group.children(), {.pid = pids::self_heal});
+  if (!survey) {
+    std::ranges::fill(indices, std::unexpected(survey.error()));
+    return {};
+  }
+  std::erase_if(*survey, [](const auto& file) { return !file.second.is_in_use; });
+  for (const auto& [gfid, file] : *survey)
+    for (const std::size_t brick : file.holders)
+      if (indices[brick]) add_entry(*indices[brick], gfid);
+  return *std::move(survey);
+}
+
 /// The bricks of a subvolume mostly list the same entries, so each is inspected only once.
 HealStates inspect_entries(Graph& graph, Xlator& group,
-                           const std::vector<Result<BrickIndex>>& indices) {
+                           const std::vector<Result<BrickIndex>>& indices,
+                           const deleted_files::Survey& deleted) {
   HealStates states;
   for (const Result<BrickIndex>& index : indices) {
     if (!index) continue;
@@ -151,7 +172,11 @@ HealStates inspect_entries(Graph& graph, Xlator& group,
   parallel(std::vector<int>(std::min(inspections_at_once, states.size())), [&](int) {
     while (next != states.end()) {
       auto& [gfid, state] = *next++;
-      state = heal_state_of(graph, group, gfid);
+      const auto file = deleted.find(gfid);
+      const bool is_deleted = file != deleted.end();
+      state = is_deleted && file->second.lacks_copy()
+                  ? "heal"
+                  : heal_state_of(graph, group, gfid, is_deleted);
     }
     return Void{};
   });
@@ -208,16 +233,18 @@ Json brick_status_json(const Error& error) {
 Result<Json> heal_info(Graph& graph, std::string_view listed) {
   TRY(const std::vector<Xlator*> groups, replica_sets(graph));
   std::vector<std::vector<Result<BrickIndex>>> indices;
+  std::vector<deleted_files::Survey> deleted;
   std::size_t lists = 0;
   for (Xlator* group : groups) {
     indices.push_back(read_indices(graph, *group, listed == "none"));
+    deleted.push_back(add_deleted_files(*group, indices.back()));
     for (const Result<BrickIndex>& index : indices.back())
       if (index && !index->gfids.empty()) ++lists;
   }
   const std::size_t room = listed_bytes_max / std::max<std::size_t>(lists, 1);
   Json answer = {{"groups", Json::array()}};
   for (std::size_t g = 0; g < groups.size(); ++g) {
-    HealStates states = inspect_entries(graph, *groups[g], indices[g]);
+    HealStates states = inspect_entries(graph, *groups[g], indices[g], deleted[g]);
     add_running_heal(graph, *groups[g], indices[g], states);
     Json bricks = Json::array();
     for (std::size_t i = 0; i < indices[g].size(); ++i) {

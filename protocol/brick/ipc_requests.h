@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
@@ -66,6 +67,9 @@ inline constexpr auto table = [] {
       {capture::mark_ipc, "mark snapshot for heal", own_process},
       {clones::support_ipc, "clone support", any_client},
       {delegation::renew_op, "renew lease", any_client},
+      {deleted_files::list_ipc, "list deleted files", heal_daemon},
+      {deleted_files::create_ipc, "create deleted file", writing_client},  // clients heal too
+      {deleted_files::discard_ipc, "discard deleted file", heal_daemon},
       {fsck::scan_ipc, "scan handles", trusted_client},
       {fsck::probe_ipc, "probe handle", trusted_client},
       {fsck::examine_handle_ipc, "examine handle", trusted_client},

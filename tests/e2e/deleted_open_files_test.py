@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import signal
 import time
 
 from lib import rebalance
@@ -104,3 +105,59 @@ def test_a_copy_that_heal_had_not_finished_does_not_count_for_a_deleted_file(box
             os.unlink(mount / "scratch")
             assert ("deleted-file-open", name) in obstacles(third, second)
             assert ("deleted-file-open", name) not in obstacles(third, first)
+
+
+def restart_and_replace_all(box, form, options=()):
+    """Follows the guide: one brick at a time, each as soon as heal info is empty."""
+    volume = Volume.create(box.node(), form=form, bricks=int(form[1]))
+    for key, value in options:
+        volume.set(key, value)
+    mount = volume.node.mount(volume.node, "vol")
+
+    def heal_info():
+        return volume.node.gluster("volume", "heal", "vol", "info").stdout
+
+    def await_heal():
+        volume.wait_for_bricks(mount, len(volume.bricks))
+        wait_for("an empty heal info", lambda: volume.node.gluster("volume", "heal", "vol", check=False)
+                 and heal_info().count("Number of entries: 0") == len(volume.bricks), timeout_s=90, poll_s=1)
+
+    with open(mount / "written", "w+b", buffering=0) as written, open(mount / "idle", "w+b", buffering=0) as idle:
+        contents = {file: os.urandom(5 * MIB) for file in (written, idle)}
+        for file, content in contents.items():
+            file.write(content)
+            os.fsync(file.fileno())
+        os.unlink(mount / "written")
+        (mount / "new").touch()
+        os.rename(mount / "new", mount / "idle")
+        for number in range(len(volume.bricks)):
+            volume.kill_brick(signal.SIGTERM if number % 2 else signal.SIGKILL, number)
+            contents[written] += os.urandom(4096)
+            written.write(contents[written][-4096:])
+            os.fsync(written.fileno())
+            assert "<gfid:" in heal_info()
+            volume.node.gluster("volume", "start", "vol", "force")
+            await_heal()
+        for number, brick in enumerate(list(volume.bricks)):
+            old, new = (f"{volume.node.address}:{brick}{end}" for end in ("", "-new"))
+            volume.node.gluster("volume", "replace-brick", "vol", old, new, "commit", "force")
+            volume.bricks[number] = brick.with_name(brick.name + "-new")
+            await_heal()
+        for file, content in contents.items():
+            assert read_from_bricks(file) == content, file.name
+
+
+@timeout(400)
+def test_deleted_files_survive_the_restart_and_replacement_of_all_replicas(box):
+    restart_and_replace_all(box, ("replica", "3", "arbiter", "1"),
+                            [("features.shard", "on"), ("features.shard-block-size", "4MB")])
+
+
+@timeout(400)
+def test_deleted_files_survive_the_restart_and_replacement_of_all_fragments(box):
+    restart_and_replace_all(box, ("disperse", "3"))
+
+
+@timeout(400)
+def test_deleted_files_survive_the_restart_and_replacement_of_two_replicas(box):
+    restart_and_replace_all(box, ("replica", "2"))

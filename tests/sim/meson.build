@@ -14,7 +14,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   'lister.cc', 'old_files.cc', 'lock_model.cc', 'lock_users.cc',
   'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
   'run.cc', 'session.cc', 'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
-  'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc',
+  'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc', 'deleted_files.cc',
   '../../xlators/performance/write-behind/write_queue.cc',
   '../../xlators/cluster/distribute/layout/hash.cc', '../../xlators/cluster/distribute/layout/layout.cc',
   '../../xlators/cluster/distribute/layout/name_rules.cc',
@@ -41,6 +41,13 @@ test('cluster-sim-busy-names', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3,slow,crowd,read-only', '--seeds', '1-2', '--skip', 'worker1,worker2,worker3,worker4,lock-users',
     '--expect', 'names: a request keeps waiting for a slow change', '--expect', 'hundreds of requests wait for one name',
     '--expect', 'name records: a brick asks the daemon to decide a change'])
+foreach layout, mark : {'replica3,shard': 'replicate heal: a deleted open file gets a new replica',
+    'disperse3': 'disperse heal: a deleted open file gets a new fragment'}
+  test('cluster-sim-deleted-' + layout.split(',')[0], cluster_sim, timeout: 300,
+    args: ['--volume', layout + ',deleted', '--seeds', '1-3', '--skip', 'worker1,worker2,worker3,worker4,lock-users',
+      '--expect', mark, '--expect', 'a deleted file stays open while every brick fails in turn',
+      '--expect', 'a deleted file stays open through a reset of all connections'])
+endforeach
 if is_sanitized
   test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '23-120'], suite: 'long', timeout: 3600)
 endif

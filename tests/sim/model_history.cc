@@ -10,6 +10,7 @@
 #include "tests/sim/check.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/delays.h"
+#include "tests/sim/deleted_files.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/idle_writer.h"
@@ -53,6 +54,7 @@ class ModelHistory {
     if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
       old_files_ = lose_changes_of_old_files(cluster_);
     old_files_.merge(perhaps_lock_through_failures(cluster_));
+    if (shape_.has_deleted_files) keep_deleted_files_open(cluster_);
     Nursery recounts;
     if (shape_.has_quota) recounts.spawn([this] { recount_at_random(cluster_); });
     if (draw(3) == 0) in_calm([this] { work(few_bursts); });

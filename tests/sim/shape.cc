@@ -112,6 +112,8 @@ constexpr std::array features = {
             [](const Shape& shape) {
               return uses_model(shape) && shape.has_final_names() && shape.replica > 2;
             }},
+    Feature{"deleted", &Shape::has_deleted_files, 25,
+            [](const Shape& shape) { return uses_model(shape) && !shape.has_bin; }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -138,7 +138,7 @@ void Worker::drop_lost_files() {
     if (cluster_.shape().has_write_delegations && !cluster_.is_calm &&
         !front::SyncErrors(process_->sync_errors).take(file.gfid))
       domain_->doubt_since_checkpoint();
-    if (!(file.had_lock && cluster_.fault_phases > 0) && !may_be_nameless(file.gfid))
+    if (!file.had_lock || cluster_.fault_phases == 0)
       wrong("{} loses {} in a graph switch", user_, file.what);
     close(file);
   }

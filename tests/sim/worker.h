@@ -141,7 +141,8 @@ class Worker {
             const Step* half = nullptr);
   /// What became of a change of an open or found object.
   template <class R>
-  bool note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what);
+  bool note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what,
+            bool has_fd = false);
   void refused(const Step& step, Errno code, const std::string& what);
   void said(const std::string& what, const Error* error);
   /// Reports what must not happen unless other workers use the domain at the same time.
@@ -190,10 +191,12 @@ bool Worker::note(const R& outcome, const Step& step, const std::string& what, c
 }
 
 template <class R>
-bool Worker::note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what) {
+bool Worker::note(const R& outcome, const Gfid& gfid, const Step& step, const std::string& what,
+                  bool has_fd) {
   if (!outcome) cluster_.interrupted_files.insert(gfid);
-  // A brick that was restarted does not know a file any more that has no name.
-  if (!outcome && (may_be_nameless(gfid) || has_lost_lock(gfid, outcome.error().code))) {
+  // A request without a descriptor does not reach a file that has no name.
+  const bool may_be_gone = !has_fd && may_be_nameless(gfid);
+  if (!outcome && (may_be_gone || has_lost_lock(gfid, outcome.error().code))) {
     said(what, &outcome.error());
     domain_->unknown(step);
     return false;

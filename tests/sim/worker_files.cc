@@ -66,7 +66,7 @@ void Worker::set_mode() {
   const Loc loc = Loc::of(place->loc.inode);
   note(is_open ? session_->send(Fsetattr{.fd = file->fd(), .stbuf = wanted, .valid = valid})
                : session_->send(Setattr{.loc = loc, .stbuf = wanted, .valid = valid}),
-       gfid, step, fmt::format("{} {} {:o}", is_open ? "fchmod" : "chmod", path, mode));
+       gfid, step, fmt::format("{} {} {:o}", is_open ? "fchmod" : "chmod", path, mode), is_open);
 }
 
 void Worker::set_xattr() {
@@ -173,7 +173,7 @@ void Worker::note_write(Opened& file, const Result<Write::Reply>& outcome, const
   }
   if (!outcome)
     for (const Step& part : parts) domain_->unknown(part);
-  if (note(outcome, file.gfid, step, what) && std::exchange(file.has_late_writes, false))
+  if (note(outcome, file.gfid, step, what, true) && std::exchange(file.has_late_writes, false))
     cluster_.trace().wrong("{} {} succeeds, though another owner has got its lock", user_, what);
 }
 
@@ -187,7 +187,7 @@ void Worker::note_flush(Opened& file, const Result<Void>& outcome, const std::st
   if (outcome) return;
   cluster_.interrupted_files.insert(file.gfid);
   const Errno code = outcome.error().code;
-  if (!is_uncertain(code) && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, code))
+  if (!is_uncertain(code) && !has_lost_lock(file.gfid, code))
     wrong("{} {} fails with {}", user_, what, describe(outcome.error()));
 }
 
@@ -202,7 +202,7 @@ void Worker::clear(const Opened& file) {
   const auto outcome = session_->send(
       Discard{.fd = file.fd(), .offset = block * block_bytes(), .size = block_bytes()});
   note(outcome, file.gfid, steps::change(file.gfid, how),
-       fmt::format("discard block {} of {}", block, file.what));
+       fmt::format("discard block {} of {}", block, file.what), true);
 }
 
 void Worker::read(const Opened& file) {
@@ -217,7 +217,7 @@ void Worker::read(const Opened& file) {
                                       std::ranges::any_of(opened_, is_unwritten);
     const bool may_fail =
         is_uncertain(found.error().code) && (!cluster_.must_serve_reads || follows_failed_write);
-    if (!may_fail && !may_be_nameless(file.gfid) && !has_lost_lock(file.gfid, found.error().code))
+    if (!may_fail && !has_lost_lock(file.gfid, found.error().code))
       wrong("{} cannot read {}: {}", user_, file.what, describe(found.error()));
     return;
   }

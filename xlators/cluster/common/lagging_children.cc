@@ -198,8 +198,6 @@ Result<Void> LaggingChildren::check_object(const Gfid& object, ChildSet witnesse
     const bool is_deleted = (*answers[having.front()])->stat.nlink == 0;
     const bool needs_its_copy = !can_work_with(having) && can_work_with(having | lagging) &&
                                 (!is_deleted || look.loc.inode->open_fds() > 0);
-    if (needs_its_copy && is_deleted)
-      return group_.raise(Errno::again, "too few other bricks have a deleted file that is open");
     if (!needs_its_copy && !hooks_.needs_lagging(answers, lagging)) return Void{};
   }
   return group_.raise(Errno::again, "other bricks of its set need heal from it");

@@ -374,7 +374,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
   Answers<Lookup> answers = send_lookup(call, op);
   if (auto held = find_at_sole_holder(group_, op, answers)) return *std::move(held);
   if (lacks_quorum(op, answers) && healer_.can_begin() && call.pid != pids::heal_info) {
-    healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
+    restore_missing(call, op.loc.inode, answers);
     asked_at = replicas_.epoch();
     answers = send_lookup(call, op);
   }

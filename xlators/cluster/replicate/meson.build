@@ -2,7 +2,7 @@ replicate_sources = files(
   'changelog.cc', 'failed_sync.cc', 'faults.cc', 'files.cc', 'good_replicas.cc', 'group.cc', 'locks.cc',
   'lookup.cc', 'lookup_subset.cc', 'quorum.cc', 'read.cc', 'replicate.cc', 'sync.cc', 'unverified.cc', 'xattrs.cc',
   'mandatory_locks.cc',
-  'heal/client_heal.cc', 'heal/commands.cc', 'heal/data.cc', 'heal/directory.cc', 'heal/healer.cc',
+  'heal/client_heal.cc', 'heal/commands.cc', 'heal/data.cc', 'heal/deleted.cc', 'heal/directory.cc', 'heal/healer.cc',
   'classic/in_doubt.cc', 'heal/info.cc', 'heal/metadata.cc', 'heal/name.cc', 'heal/paths.cc', 'heal/small_file.cc',
   'heal/split_brain.cc', 'heal/unreadable.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',

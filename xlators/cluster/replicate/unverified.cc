@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/unverified.h"
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
@@ -195,7 +196,7 @@ Result<Void> blame_unverified(Group& group, const InodePtr& inode, const Replica
   Xattrop merging = op;
   group.names().set_dirty(merging.dict, dirty);
   Shield shield;
-  Call call{.pid = pids::self_heal};
+  Call call = deleted_files::reaching({.pid = pids::self_heal});
   // The distrusted replicas blame themselves too, for clients that later reach no other brick. They
   // do so last: heal can choose a replica as its source that only blames itself.
   const ChildSet present = answered(seen);

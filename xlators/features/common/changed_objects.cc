@@ -70,4 +70,14 @@ void drop_cached_pages(const std::string& handles, const std::vector<Gfid>& gfid
   }
 }
 
+void drop_cached_pages_of_deleted(const std::string& handles) {
+  const std::string directory = handles + "/unlink/";
+  for (const std::string& name : list_directory(directory).value_or(std::vector<std::string>())) {
+    const std::string path = directory + name;
+    if (struct stat st{};
+        Gfid::parse(name) && ::lstat(path.c_str(), &st) == 0 && S_ISREG(st.st_mode))
+      drop_pages_of(path);
+  }
+}
+
 }  // namespace ashlar

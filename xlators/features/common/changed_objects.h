@@ -39,5 +39,7 @@ Result<ChangedObjects> find_changed_objects(const ChangeScan& scan);
 
 /// Does what ChangeScan::drops_cache does, for objects that were found in another way. Blocks.
 void drop_cached_pages(const std::string& handles, const std::vector<Gfid>& gfids);
+/// The same for the files that are deleted but open, which have no handle. Blocks.
+void drop_cached_pages_of_deleted(const std::string& handles);
 
 }  // namespace ashlar

@@ -310,6 +310,8 @@ Result<DictReply> Recovery::list_changes(const Dict& request) {
                         .cursor = static_cast<std::uint32_t>(cursor),
                         .drops_cache = record_.is_unverified};
   TRY(const ChangedObjects found, find_changes(scan));
+  if (scan.drops_cache && !found.cursor)
+    offload([&] { drop_cached_pages_of_deleted(scan.handles); }, Priority::low);
   std::string gfids;
   for (const Gfid& gfid : found.gfids) gfids.append(gfid.bytes.begin(), gfid.bytes.end());
   DictReply reply;

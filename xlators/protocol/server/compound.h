@@ -5,6 +5,7 @@
 #include <fcntl.h>
 
 #include "core/xlator.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
@@ -49,7 +50,7 @@ class NewFileLock {
 
 /// The caller of a step that the client would send as its own work, not the user's.
 inline Call housekeeping_of(Call call) {
-  call.time_flags = caller_flags::housekeeping;
+  call.time_flags = caller_flags::housekeeping | (call.time_flags & deleted_files::reaching_flag);
   return call;
 }
 

@@ -1,5 +1,5 @@
 // Start, stop and reconfiguration of the brick, and its background tasks: writing times, checking
-// the reserve, emptying the landfill, and expiring salvage.
+// the reserve, emptying the landfill, and expiring salvage and deleted files.
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -89,6 +89,9 @@ Result<Void> Posix::init() {
   if (const Result<Void> loaded = load_losses(); !loaded)
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",
                                                   brick_->path(), describe(loaded.error())));
+  if (const Result<Void> loaded = load_deleted(); !loaded)
+    return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/unlink: {}",
+                                                  brick_->path(), describe(loaded.error())));
   TRY_VOID(recent_.emplace(*brick_, log_).load());
   offload_brief([this] { prepare_disk_probe(); });
   fds_.fit_to_limit();
@@ -127,6 +130,7 @@ void Posix::fini() {
   if (scrubber_) scrubber_->stop();
   flush_times();
   unflushed_.clear();
+  deleted_.clear();
   if (is_failed_) return;
   remove_zero_counters();
   if (const Errno synced = offload([this] { return brick_->sync_for_stop(); }); synced != Errno::ok)
@@ -184,7 +188,7 @@ void Posix::flush_times() {
   constexpr std::size_t batch_max = 128;
   struct Due {
     InodePtr inode;  ///< Only the lane may use it.
-    bool is_dir;
+    bool is_dir, is_unlinked;
     Object* object;
     SharedFd fd;
     Errno outcome = Errno::ok;
@@ -198,6 +202,7 @@ void Posix::flush_times() {
       object.is_queued = false;
       batch.push_back({.inode = queued[i],
                        .is_dir = queued[i]->is_dir(),
+                       .is_unlinked = object.is_unlinked,
                        .object = &object,
                        .fd = queued[i]->is_root() ? brick_->shared_root() : object.fd});
     }
@@ -212,8 +217,10 @@ void Posix::flush_times() {
               if (!opened) continue;
               due.fd = *std::move(opened);
             }
-            due.outcome = due.object->times.flush(due.fd ? Node::of_fd(due.fd->get())
-                                                         : brick_->handle(due.object->gfid()));
+            const Gfid& gfid = due.object->gfid();
+            due.outcome = due.object->times.flush(due.fd            ? Node::of_fd(due.fd->get())
+                                                  : due.is_unlinked ? brick_->file(gfid)
+                                                                    : brick_->handle(gfid));
           }
         },
         Priority::low);
@@ -295,6 +302,7 @@ void Posix::janitor_loop() {
     // A cached descriptor would keep a file in salvage reachable.
     for (const Gfid& gfid : std::exchange(removed, {}))
       if (const InodePtr inode = inodes().find(gfid)) fds_.drop(object_of(*inode));
+    expire_deleted();
     const auto trim = [this, settings = settings_] {
       brick_->salvage().expire();
       brick_->salvage().make_room(0, *settings);

@@ -57,8 +57,14 @@ void FdCache::drop_all() {
 
 // --- OpenFile -----------------------------------------------------------------------------------
 
-OpenFile::OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags)
-    : posix_(posix), inode_(std::move(inode)), descriptor_(std::move(descriptor)), flags_(flags) {}
+OpenFile::OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags,
+                   const Call& opener)
+    : posix_(posix),
+      inode_(std::move(inode)),
+      descriptor_(std::move(descriptor)),
+      flags_(flags),
+      pid_(opener.pid),
+      client_(opener.client) {}
 
 void OpenFile::replace(Descriptor descriptor) {
   if (replaced_) posix_.close_later(std::make_shared<const Descriptor>(std::move(replaced_)));
@@ -67,38 +73,7 @@ void OpenFile::replace(Descriptor descriptor) {
 
 OpenFile::~OpenFile() {
   if (replaced_) posix_.close_later(std::make_shared<const Descriptor>(std::move(replaced_)));
-  posix_.released(*inode_, posix_.object_of(*inode_), std::move(descriptor_));
-}
-
-void Posix::track_unlinked(Inode& inode, Object& object) {
-  constexpr Nanos outcome_time = std::chrono::milliseconds(200);
-  object.is_unlinked = true;
-  if (object.is_held) pending_frees_.add(inode.gfid(), outcome_time);
-  if (inode.open_fds() == 0) released(inode, object, {});
-}
-
-void Posix::forget_unlinked(Object& object) {
-  object.is_unlinked = false;
-  fds_.drop(object);
-  if (object.is_dying) writeback_errors_.record_removal(object.gfid());
-}
-
-void Posix::released(Inode& inode, Object& object, Descriptor descriptor) {
-  // open_fds() still counts the fd that is being released.
-  if (!object.is_unlinked || object.is_held || inode.open_fds() > 1) {
-    if (descriptor) close_later(std::make_shared<const Descriptor>(std::move(descriptor)));
-    return;
-  }
-  forget_unlinked(object);
-  auto remove = [brick = brick_.get(), gfid = inode.gfid(), fd = std::move(descriptor)]() mutable {
-    brick->release_unlinked(gfid);
-    fd = Descriptor();
-  };
-  // Freeing a big file's blocks takes long.
-  if (nursery_.is_closing() || !this_fiber::exists())
-    remove();
-  else
-    nursery_.spawn([remove = std::move(remove)]() mutable { offload(remove, Priority::least); });
+  posix_.closed(*inode_, {.pid = pid_, .client = client_}, std::move(descriptor_));
 }
 
 void Posix::close_later(SharedFd fd) {
@@ -172,9 +147,9 @@ LastNameRemoval::~LastNameRemoval() {
   if (!object_->is_unlinked) posix_.writeback_errors_.record_removal(object_->gfid());
 }
 
-void LastNameRemoval::confirm() {
+void LastNameRemoval::confirm(bool is_kept) {
   is_confirmed_ = true;
-  if (!object_ || object_->is_held) return;
+  if (!object_ || is_kept) return;
   posix_.brick_->changes().remove(object_->gfid());
   posix_.brick_->undo_logs().remove(object_->gfid());
 }
@@ -231,10 +206,15 @@ Iatt Posix::cache_found(const Found& found) {
   return iatt;
 }
 
-FdPtr Posix::open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid,
+FdPtr Posix::open_fd(const InodePtr& inode, std::int32_t flags, const Call& call,
                      Descriptor descriptor) {
-  FdPtr fd(new Fd(inode, flags, pid));
-  auto file = std::make_unique<OpenFile>(*this, inode, std::move(descriptor), flags);
+  if (const auto known = deleted_.find(inode->gfid());
+      known != deleted_.end() && call.pid != pids::self_heal) {
+    known->second.awaited_until = Nanos(0);
+    known->second.is_overdue = false;
+  }
+  FdPtr fd(new Fd(inode, flags, call.pid));
+  auto file = std::make_unique<OpenFile>(*this, inode, std::move(descriptor), flags, call);
   file->creations = object_of(*inode).creations;
   file->failures_seen = writeback_errors_.failures();
   fd->slots().put(index(), std::move(file));
@@ -276,6 +256,8 @@ Result<Ipc::Reply> Posix::serve(Call& call, Ipc& op) {
   if (fsck::is_for_brick(op.op)) return serve_check(op);
   if (op.op == salvage::control_ipc) return serve_salvage(op);
   if (op.op >= held_files::hold_ipc && op.op <= held_files::purge_ipc) return serve_held_files(op);
+  if (op.op >= deleted_files::list_ipc && op.op <= deleted_files::discard_ipc)
+    return serve_deleted(call, op);
   if (op.op == lag::probe_disk_ipc) return await_disk_progress();
   if (op.op == short_gfid::complete_ipc)
     return offload([&] { return complete_short_gfid(*brick_, op); });

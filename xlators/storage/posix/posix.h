@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -19,6 +20,7 @@
 
 #include "core/pace.h"
 #include "core/xlator.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/local_file.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
@@ -78,6 +80,7 @@ class Object final : public Slot {
   bool is_dying = false;                    ///< Loses its last name; see set_dying.
   bool is_queued = false;                   ///< In Posix::unflushed_.
   bool is_unlinked = false;                 ///< It is in .glusterfs/unlink.
+  bool is_kept = false;                     ///< It outlasts its descriptors; see keep_deleted.
   bool is_written_anonymously = false;      ///< Through `fd`.
   /// How often the gfid has been created while this object was cached.
   std::uint64_t creations = 0;
@@ -122,7 +125,8 @@ class FdCache {
 /// The state that this translator keeps with an fd: the open file or directory.
 class OpenFile final : public Slot {
  public:
-  OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags);
+  OpenFile(Posix& posix, InodePtr inode, Descriptor descriptor, std::int32_t flags,
+           const Call& opener);
   ~OpenFile() override;
   int fd() const { return descriptor_.get(); }
   std::int32_t flags() const { return flags_; }
@@ -139,6 +143,8 @@ class OpenFile final : public Slot {
   const InodePtr inode_;
   Descriptor descriptor_, replaced_;
   const std::int32_t flags_;
+  const std::int32_t pid_;
+  const ClientPtr client_;
 };
 
 /// The object that a fop acts on by inode or fd. It is constructed and destroyed on the lane; its
@@ -147,6 +153,8 @@ class OpenFile final : public Slot {
 class Target {
  public:
   Target(Posix& posix, InodePtr inode);
+  /// Also finds a deleted file, if the call has deleted_files::reaching_flag.
+  Target(Posix& posix, InodePtr inode, const Call& call);
   Target(Posix& posix, const FdPtr& fd);
   ~Target();
   Target(const Target&) = delete;
@@ -239,7 +247,8 @@ class LastNameRemoval {
   LastNameRemoval(const LastNameRemoval&) = delete;
   LastNameRemoval& operator=(const LastNameRemoval&) = delete;
   /// Records that the name is gone, even if a later step fails. Any thread.
-  void confirm();
+  /// is_kept  the file stays in .glusterfs/unlink
+  void confirm(bool is_kept = false);
 
  private:
   Posix& posix_;
@@ -267,6 +276,7 @@ class Posix final : public EveryFopXlator<Posix> {
   void fini() override;
   Result<Void> reconfigure(const OptionMap& options) override;
   void dump(StateDump& out) const override;
+  void client_gone(Client& client) override;
 
   // dispatch.cc
   template <class F>
@@ -436,24 +446,17 @@ class Posix final : public EveryFopXlator<Posix> {
   void set_dying(Object& object);
   /// Call this when the object keeps its name, or has one again.
   void clear_dying(Object& object) { object.is_dying = false; }
-  /// Records that the object is in the unlink directory. Removes it if its last fd is closed
-  /// already.
-  void track_unlinked(Inode& inode, Object& object);
   Result<Ipc::Reply> serve_held_files(const Ipc& op);
   Result<Void> purge_unlinked();
-  void forget_unlinked(Object& object);
   void free_held(const InodePtr& inode);
-  /// As clear_dying, for an object that was in the unlink directory.
-  /// A file that is neither open nor held is gone, even while it is still in .glusterfs/unlink.
-  bool keeps_unlinked(Inode& inode) { return inode.open_fds() > 0 || object_of(inode).is_held; }
-  void clear_unlinked(Object& object) { object.is_dying = object.is_unlinked = false; }
+  /// A file that is not open, held or kept is gone, even while it is still in .glusterfs/unlink.
+  bool keeps_unlinked(Inode& inode) {
+    return inode.open_fds() > 0 || object_of(inode).is_held || object_of(inode).is_kept;
+  }
   /// Closes all cached descriptors and forgets all inode numbers.
   void forget_all();
   /// Queues the object if its times are not on disk.
   void queue_if_dirty(Inode& inode, Object& object);
-  /// Closes the descriptor off the lane. The last release of an unlinked file also deletes the
-  /// file.
-  void released(Inode& inode, Object& object, Descriptor descriptor);
   /// Closes the descriptor off the lane, because close(2) can block on a frozen file system.
   void close_later(SharedFd fd);
   /// Closes a descriptor that has left the cache.
@@ -475,7 +478,35 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Caches what a fop found by name, and returns the attributes as clients see them. Objects
   /// without a gfid are not cached.
   Iatt cache_found(const Found& found);
-  FdPtr open_fd(const InodePtr& inode, std::int32_t flags, std::int32_t pid, Descriptor descriptor);
+  FdPtr open_fd(const InodePtr& inode, std::int32_t flags, const Call& call, Descriptor descriptor);
+
+  // entry/deleted_files.cc
+  /// A file in .glusterfs/unlink that is or was open.
+  struct DeletedFile {
+    InodePtr inode;
+    Nanos kept_until{0}, awaited_until{0};
+    bool is_overdue = false;
+  };
+  /// Records that the object is in the unlink directory. Removes it if its last fd is closed
+  /// already.
+  void track_unlinked(Inode& inode, Object& object);
+  void forget_unlinked(Object& object);
+  /// As clear_dying, for an object that was in the unlink directory.
+  void clear_unlinked(Object& object);
+  /// Keeps the file for deleted_files::keep_time, whether it is open or not.
+  void keep_deleted(Inode& inode, Nanos awaited_for);
+  void stop_keeping(const InodePtr& inode);
+  /// Handles the end of an fd.
+  void closed(Inode& inode, const Call& opener, Descriptor descriptor);
+  /// Closes the descriptor off the lane, and frees an unlinked file that nothing else needs.
+  void released(Inode& inode, Object& object, Descriptor descriptor);
+  deleted_files::State state_of(const DeletedFile& file) const;
+  // These suspend.
+  Result<Void> load_deleted();
+  void expire_deleted();
+  Result<Ipc::Reply> serve_deleted(const Call& call, const Ipc& op);
+  Ipc::Reply list_deleted(Gfid last);
+  Result<Void> create_deleted(const Call& call, const Gfid& gfid, Dict xattrs);
 
   // init.cc
   Result<Void> apply(Options options);
@@ -545,6 +576,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::vector<SharedFd> closing_;  ///< A fiber empties it while is_closer_running_.
   bool is_closer_running_ = false;
   PendingFrees pending_frees_;
+  std::map<Gfid, DeletedFile> deleted_;
   Semaphore change_permits_{changes_max};
   std::uint64_t bytes_in_flight_ = 0;  ///< The space that the running changes may allocate.
   std::unordered_map<ino_t, Object*> by_ino_;

@@ -14,6 +14,11 @@ Target::Target(Posix& posix, InodePtr inode)
   cached_ = inode_->is_root() ? posix.brick_->shared_root() : posix.fds_.get(object_);
 }
 
+Target::Target(Posix& posix, InodePtr inode, const Call& call) : Target(posix, std::move(inode)) {
+  finds_unlinked_ = deleted_files::reaches(call) && posix.keeps_unlinked(*inode_);
+  if (finds_unlinked_) type_ = 0;  // so that locate() checks the handle
+}
+
 Target::Target(Posix& posix, const FdPtr& fd) : Target(posix, fd->inode()) {
   finds_unlinked_ = fd->is_anonymous() && posix.keeps_unlinked(*inode_);
   if (fd->is_anonymous()) return;

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/heal/brick_verification.h"
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_survey.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
@@ -67,7 +68,7 @@ Result<std::size_t> BrickVerification::run() {
   // A brick that has just replaced another one may have no handle for the root yet.
   std::set<Gfid> first = failed_;
   first.insert(Gfid::root());
-  TRY_VOID(compare(first));
+  TRY_VOID(compare(first, call_));
   std::vector<Listing> listings(group_.size(), Listing{.gfids = {}, .end = position_});
   const Nanos began_at = group_.lane().now();
   const std::uint32_t began = position_;
@@ -85,6 +86,12 @@ Result<std::size_t> BrickVerification::run() {
     stored_at = now;
     stored = position_;
   }
+  // These come last, so that no file escapes by losing its name during the comparison.
+  TRY(const auto survey, deleted_files::survey_once(group_.xlator().children(), call_));
+  std::set<Gfid> deleted;
+  for (const auto& [gfid, file] : survey)
+    if (file.holders.size() > 1 || file.matters()) deleted.insert(gfid);
+  TRY_VOID(compare(deleted, deleted_files::reaching(call_)));
   if (!failed_.empty())
     return group_.raise(Errno::again,
                         fmt::format("{} objects could not be compared", failed_.size()));
@@ -136,13 +143,13 @@ Result<Void> BrickVerification::compare_next(std::vector<Listing>& listings) {
       if (!gfid.is_root()) gfids.insert(gfid);
       return true;
     });
-  TRY_VOID(compare(gfids));
+  TRY_VOID(compare(gfids, call_));
   position_ = end;
   return Void{};
 }
 
 /// Updates `failed_`. After an error, some of the objects may not have been tried.
-Result<Void> BrickVerification::compare(const std::set<Gfid>& gfids) {
+Result<Void> BrickVerification::compare(const std::set<Gfid>& gfids, const Call& call) {
   // The content of this directory differs between the bricks by design.
   const std::optional<Gfid> anonymous = anonymous_directory_gfid(group_);
   Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));
@@ -152,7 +159,7 @@ Result<Void> BrickVerification::compare(const std::set<Gfid>& gfids) {
     if (!check_undisturbed() || slots.acquire() == Wake::canceled) break;
     fibers.spawn([&] {
       const InodePtr inode = gfid.is_root() ? group_.inodes().root() : group_.inodes().intern(gfid);
-      if (const Result<Void> verified = work_.verify_object(call_, inode); verified) {
+      if (const Result<Void> verified = work_.verify_object(call, inode); verified) {
         failed_.erase(gfid);
         ++compared_;
       } else {

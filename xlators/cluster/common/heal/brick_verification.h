@@ -37,7 +37,7 @@ class BrickVerification {
 
   Result<Void> list_more(std::size_t child, Listing& listing);
   Result<Void> compare_next(std::vector<Listing>& listings);
-  Result<Void> compare(const std::set<Gfid>& gfids);
+  Result<Void> compare(const std::set<Gfid>& gfids, const Call& call);
   Result<Void> check_undisturbed() const;
   Result<Void> send_command(ChildSet children, KeyName command, const Dict& more = {});
   Result<Void> store_progress(std::int64_t seconds_left);

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/fops/gone.h"
 #include "protocol/index_keys.h"
 #include "protocol/names/trash_directory.h"
@@ -208,10 +209,11 @@ Result<DictReply> HealDaemon::report_progress() {
 /// An object without a margin is healed at full speed. Suspends.
 Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, RunningHeal heal) {
   heal.up = group_.up();
+  const Call call = deleted_files::reaching(daemon_call(), heal.is_deleted);
   // A sweep and a full crawl can meet at one object.
   const auto [place, is_first] = running_.emplace(inode->gfid(), std::move(heal));
   between_steps(*inode, 0);
-  Result<Healed> outcome = work_.heal_object(daemon_call(), inode);
+  Result<Healed> outcome = work_.heal_object(call, inode);
   if (is_first) running_.erase(place);
   return outcome;
 }

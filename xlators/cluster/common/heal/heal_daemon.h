@@ -48,6 +48,9 @@ class HealWork {
   virtual Result<HealEstimate> estimate(const Call& call, const InodePtr& inode) = 0;
   /// Heals everything that the object needs.
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
+  /// Creates empty copies of a deleted file on the children that lack it, if the others can fill
+  /// them. A call with deleted_files::reaching_flag then heals it like any other file.
+  virtual Result<Void> restore_deleted(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                        const std::string& entry) = 0;
   /// As heal_entry_of(), in a crawl of the tree. It also takes in a directory that has no gfid yet.
@@ -124,6 +127,7 @@ class HealDaemon {
     HealEstimate estimate = {};
     ChildSet up = {};  ///< When the heal began.
     std::uint64_t copied_bytes = 0;
+    bool is_deleted = false;
     /// If they are set, they follow HealWork::on_created and HealWork::between_steps.
     std::function<void(const Iatt&)> on_created = {};
     std::function<void()> on_step = {};

@@ -1,10 +1,11 @@
 // Heals the objects that a brick's indices list, one window after another. In each window the
 // directories come first, together with everything that their heal creates. Then come the files,
-// beginning with those that are closest to being lost.
+// beginning with those that are closest to being lost. Deleted files that are open come last.
 #include <algorithm>
 #include <mutex>
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_survey.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
 #include "xlators/cluster/common/heal/index_reader.h"
@@ -41,7 +42,8 @@ class HealDaemon::Sweep {
       if (root.outcome == Healed::incomplete) record_incomplete(root);
       descend();
     }
-    const Result<Void> done = heal_windows();
+    Result<Void> done = heal_windows();
+    if (done && goes_on()) done = heal_deleted_files();
     {
       // A full crawl that has met the sweep in a directory may still be healing its files.
       const std::lock_guard last_turn(healing_created_);
@@ -106,9 +108,11 @@ class HealDaemon::Sweep {
 
   /// cost  1 round trip. Suspends.
   void find_type(Listed& listed) {
-    Call call = daemon_call();
+    Call call = deleted_files::reaching(daemon_call());
     const auto there = group_.wind(child_, call, Lookup{.loc = Loc::of(inode_of(listed))});
-    if (there)
+    if (there && !there->stat.is_dir() && there->stat.nlink == 0)
+      of_deleted_files_.push_back(listed);
+    else if (there)
       listed.type = there->stat.type();
     else if (is_gone(there.error().code))
       reader_.drop(listed);
@@ -228,6 +232,57 @@ class HealDaemon::Sweep {
       daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
   }
 
+  // --- Deleted files ----------------------------------------------------------------------------
+
+  /// The index does not list a deleted file that merely lacks a copy, because no directory has it.
+  /// Its entries stay while its blame matters, for all who judge a brick by its index. Suspends.
+  Result<Void> heal_deleted_files() {
+    TRY(const deleted_files::Survey survey,
+        deleted_files::survey(group_.xlator().children(), daemon_call()));
+    for (const IndexEntry& entry : of_deleted_files_)
+      if (const auto file = survey.find(entry.gfid);
+          file == survey.end() ? !is_open(entry) : !file->second.matters())
+        reader_.drop(entry);
+    std::vector<const deleted_files::Survey::value_type*> own;
+    for (const auto& file : survey)
+      if (std::ranges::count(file.second.holders, child_) > 0) own.push_back(&file);
+    daemon_.for_each_parallel(child_, own, [&](const auto* file) {
+      if (is_current()) heal_deleted(file->first, file->second);
+    });
+    return Void{};
+  }
+
+  /// cost  1 round trip. Suspends.
+  bool is_open(const IndexEntry& entry) {
+    Call call = deleted_files::reaching(daemon_call());
+    Lookup op{.loc = Loc::of(inode_of(entry))};
+    op.xdata.set_int(keys::open_fd_count, 0);
+    const auto found = group_.wind(child_, call, op);
+    return found && found->xdata.get_int(keys::open_fd_count).value_or(0) > 0;
+  }
+
+  void heal_deleted(const Gfid& gfid, const deleted_files::SurveyedFile& file) {
+    Call call = deleted_files::reaching(daemon_call());
+    const InodePtr inode = group_.inodes().intern(gfid, S_IFREG);
+    if (file.is_overdue) {
+      Ipc discard{.op = deleted_files::discard_ipc};
+      discard.xdata.set_gfid(keys::gfid_req, gfid);
+      // After a failure, the next sweep finds the file again.
+      (void)group_.wind_all(group_.up(), call, discard);
+      return reader_.drop({.gfid = gfid, .lists = {true, true}});
+    }
+    if (!file.matters()) return;
+    if (file.lacks_copy())
+      if (const Result<Void> made = daemon_.work_.restore_deleted(call, inode); !made)
+        return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
+    const Result<Healed> outcome = daemon_.heal_paced(inode, {.is_deleted = true});
+    // Programs close such files at any time.
+    if (!outcome && is_gone(outcome.error())) return;
+    if (outcome == Healed::clean && std::ranges::count(of_deleted_files_, gfid, &IndexEntry::gfid))
+      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));  // as in heal_listed()
+    daemon_.record_outcome(gfid, outcome, crawl_);
+  }
+
   // --- One object -------------------------------------------------------------------------------
 
   /// An object that cannot be examined comes last; its heal reports the error. Suspends.
@@ -261,6 +316,7 @@ class HealDaemon::Sweep {
   const std::uint32_t generation_ = group_.generation();
   const bool may_restart_ = daemon_.fruitless_restarts_ < fruitless_restarts_max;
   std::vector<Listed> created_directories_;
+  std::vector<IndexEntry> of_deleted_files_;
   Mutex healing_created_;
   std::size_t created_with_margin_ = 0;
   bool has_met_files_ = false, has_searched_ = false;

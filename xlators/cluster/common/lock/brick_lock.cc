@@ -1,6 +1,7 @@
 // Sends the inodelk and entrylk requests of a BrickLock, with their compound counter updates.
 #include "xlators/cluster/common/lock/brick_lock.h"
 
+#include "protocol/brick/deleted_files.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
@@ -121,6 +122,7 @@ BrickLock BrickLock::make(ChildGroup& group, InodePtr inode, Extent extent, cons
                  .call = caller_flags::for_housekeeping()};
   lock.sessions_in_use = group.use_sessions(caller);
   lock.call.pid = caller.pid;
+  lock.call.time_flags |= caller.time_flags & deleted_files::reaching_flag;
   lock.call.lk_owner = new_owner(group.lane());
   return lock;
 }

@@ -3,6 +3,7 @@
 #include "xlators/cluster/disperse/heal/healer.h"
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_files.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/agreement.h"
 
@@ -12,6 +13,7 @@ namespace ashlar::disperse {
 Call Healer::own_call(const Call& caller) const {
   const bool only_looks = caller.pid == pids::heal_info;
   return {.pid = only_looks ? caller.pid : pids::self_heal,
+          .time_flags = caller.time_flags & deleted_files::reaching_flag,
           .priority = Priority::least,
           .locks_since = group_.lane().now()};
 }

@@ -41,6 +41,7 @@ class Healer final : public HealWork {
   Result<Healed> heal_object(const Call& call, const InodePtr& inode) override {
     return heal(call, inode);
   }
+  Result<Void> restore_deleted(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                const std::string& entry) override {
     return heal_name(call, directory, entry);

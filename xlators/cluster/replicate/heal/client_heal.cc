@@ -2,6 +2,7 @@
 // fop that needs one.
 #include "core/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/heal/deleted_copy.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -38,14 +39,36 @@ bool Replicate::heal_if_missing(const Call& call, const Loc& loc) {
   if (!healer_.can_begin() || call.pid == pids::heal_info || call.pid == pids::self_heal)
     return false;
   Call own{.pid = call.pid};
-  const Lookup op{.loc = loc};
+  Lookup op{.loc = loc};
+  if (!loc.is_named() && loc.inode->open_fds() > 0) op.xdata.set_int(keys::unlinked_lookup, 1);
   const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
   if (loc.is_named())
     return !succeeded(answers).empty() && !without_object(answers).empty() &&
            heal_name_if_possible(own, op, answers) == Healed::healed;
   if (!lacks_quorum(op, answers)) return false;
-  healer_.heal_paths(call, op.loc.inode, succeeded(answers).front());
+  restore_missing(call, op.loc.inode, answers);
   return true;
+}
+
+/// Creates the replicas that `answers` lack. A deleted file gets them only while it is open.
+/// cost  as Healer::heal_paths(), or up to 4 round trips. Suspends.
+void Replicate::restore_missing(const Call& call, const InodePtr& inode,
+                                const Answers<Lookup>& answers) {
+  if (!cluster::is_deleted(answers)) {
+    healer_.heal_paths(call, inode, succeeded(answers).front());
+    return;
+  }
+  Call own = deleted_files::reaching({.pid = call.pid});
+  Lookup op{.loc = Loc::of(inode)};
+  op.xdata.set_int(keys::open_fd_count, 0);
+  const Answers<Lookup> counts = group_.wind_all(succeeded(answers), own, op);
+  bool is_open = false;
+  for (const std::size_t child : succeeded(counts))
+    is_open |= (*counts[child])->xdata.get_int(keys::open_fd_count).value_or(0) > 0;
+  if (!is_open) return;
+  if (const Result<Void> made = healer_.restore_deleted(call, inode); !made)
+    log_.warning("<gfid:{}> is deleted but open, and cannot get another replica: {}",
+                 inode->gfid().text(), describe(made.error()));
 }
 
 /// Must precede an answer from replicas whose attributes are dirty. If they differ without blame, a

@@ -76,7 +76,7 @@ Result<Healed> Healer::heal_data(const Call& caller, const InodePtr& inode,
   const ChildSet present = this->present(request);
   if (present.empty()) return Healed::incomplete;
   locks_.close(*inode, ChangeType::data);
-  Call call = own_call(caller);
+  Call call = own_call(caller, *inode);
   BrickLock turn = BrickLock::of_healers(group_, inode, Extent::whole(ChangeType::data), call);
   // Another healer would not carry out an administrator's choice, so that waits for its turn.
   if (!lock_all(turn, present, request.op == HealOp::none)) return Healed::incomplete;

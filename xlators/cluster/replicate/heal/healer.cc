@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_files.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -21,7 +22,13 @@ Call Healer::own_call(const Call& caller) const {
   // Heal info changes nothing.
   call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;
   call.priority = Priority::least;
-  return call;
+  return deleted_files::reaching(call, deleted_files::reaches(caller));
+}
+
+/// A client must be able to heal the files that it has open, even if they are deleted.
+Call Healer::own_call(const Call& caller, const Inode& object) const {
+  const bool is_in_use = !group_.options().is_heal_daemon && object.open_fds() > 0;
+  return deleted_files::reaching(own_call(caller), is_in_use && !object.is_dir());
 }
 
 /// The children that a heal works with until its end; empty if too few are up. An operator's
@@ -224,7 +231,8 @@ Xattrop Healer::zeros(const InodePtr& inode) const {
 
 Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
   TRY(Healed outcome, heal(call, inode));
-  if (outcome == Healed::incomplete && !inode->is_dir() && group_.up() == group_.all()) {
+  if (outcome == Healed::incomplete && !inode->is_dir() && group_.up() == group_.all() &&
+      !deleted_files::reaches(call)) {
     // A brick may lack the file although its directory counts as healed. No other heal would create
     // the name.
     Call own = own_call(call);

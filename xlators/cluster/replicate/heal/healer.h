@@ -89,6 +89,7 @@ class Healer final : public HealWork {
   Policy heal_policy() const override;
   Result<HealEstimate> estimate(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_object(const Call& call, const InodePtr& inode) override;
+  Result<Void> restore_deleted(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                const std::string& entry) override {
     return heal_name(call, directory, entry);
@@ -148,6 +149,7 @@ class Healer final : public HealWork {
 
   // healer.cc
   Call own_call(const Call& caller) const;
+  Call own_call(const Call& caller, const Inode& object) const;
   ChildSet present(const HealRequest& request) const;
   bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
   void unlock_all(BrickLock& lock, ChildSet present);

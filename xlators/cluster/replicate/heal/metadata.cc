@@ -43,7 +43,7 @@ Result<Healed> Healer::heal_metadata(const Call& caller, const InodePtr& inode,
   const ChangeType content = inode->is_dir() ? ChangeType::entry : ChangeType::data;
   locks_.close(*inode, content);
   locks_.close(*inode, ChangeType::metadata);
-  Call call = own_call(caller);
+  Call call = own_call(caller, *inode);
   BrickLock content_lock = BrickLock::make(group_, inode, Extent::whole(content), call);
   if (!lock_all(content_lock, present, false)) return Healed::incomplete;
   BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);

@@ -1,4 +1,4 @@
-// Changes of a file that is deleted but open. Heal cannot reach such a file.
+// Truncations of a file that may be deleted meanwhile.
 #pragma once
 
 #include <fcntl.h>
@@ -9,23 +9,6 @@
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {
-
-/// Whether the file is deleted, and `children` agree on the xattrs that `counters` names.
-/// cost  1 round trip. Suspends.
-inline bool is_deleted_with_equal_counters(Group& group, ChildSet children, Call& call,
-                                           const InodePtr& file, const Dict& counters) {
-  Lookup look{.loc = Loc::of(file)};
-  look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
-  for (const auto& [key, value] : counters) look.xdata.set_int(key, 256);
-  const Answers<Lookup> found = group.wind_all(children, call, look);
-  if (children.empty() || succeeded(found) != children) return false;
-  const Lookup::Reply& first = **found[children.front()];
-  for (const std::size_t child : children)
-    for (const auto& [key, value] : counters)
-      if ((*found[child])->xdata.get_bytes(key.text()) != first.xdata.get_bytes(key.text()))
-        return false;
-  return first.stat.nlink == 0;
-}
 
 /// Sends a truncation. With the trash on, only the `current` children keep the old content.
 /// cost  1 round trip. Suspends.

@@ -2,6 +2,7 @@
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 #include "core/reached.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/index_keys.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
@@ -37,7 +38,7 @@ ChildSet blame_for_new(Group& group, const Call& caller, const Iatt& made, Child
   for (const std::size_t child : lacking) group.names().set_pending(op.dict, child, counter);
   // The blame on the parent directory is durable, and heal blames again when it creates the object.
   op.xdata.set_int(recovery_keys::skip_sync, 1);
-  Call own{.pid = caller.pid};
+  Call own = deleted_files::reaching({.pid = caller.pid}, deleted_files::reaches(caller));
   return succeeded(group.wind_all(having, own, op));
 }
 

@@ -399,9 +399,7 @@ class Transaction {
     HeldLock& held = *refs_.front().held;
     if (!op_.xdata.contains(counter_keys::was_read) || !group_.quorum().may_heal(members()))
       return Void{};
-    if (!held.finds_doubt() ||
-        is_deleted_with_equal_counters(group_, members() & good(), call_, held.inode(), op_.dict))
-      return Void{};
+    if (!held.finds_doubt()) return Void{};
     held.close();
     return group_.raise(Errno::again,
                         "an earlier change was interrupted; the counter must be healed first");

@@ -228,6 +228,10 @@ class Brick {
   Node handle(const Gfid& gfid) const;
   std::string handle_path(const Gfid& gfid) const;
   Node unlinked(const Gfid& gfid) const;
+  /// The handle, or else the file in the unlink directory. cost  1 syscall
+  Node file(const Gfid& gfid) const;
+  /// Whether the brick has the data of this file only in the unlink directory. cost  2 syscalls
+  bool has_deleted(const Gfid& gfid) const;
   /// Creates the directory of the gfid's handle if it is missing.
   Errno make_second_level(const Gfid& gfid) const;
   /// Opens the file by its handle, or else among the unlinked files. A failure sets errno.

@@ -231,23 +231,23 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
   std::vector<std::string> spared = {
       std::string(Epochs::file_name), std::string(RecentIndex::marker_name),
       std::string(RecentIndex::old_marker_name), std::string(quota::saved_count_name)};
-  if (config_.may_hold_files) {
-    TRY(const auto entries, list_directory(".", unlink_.get()));
+  TRY(const auto entries, list_directory(".", unlink_.get()));
+  const auto is_needed = [&](const std::string& entry) {
+    if (entry.starts_with("ashlar-")) return true;  // the state of other translators
+    const std::optional<Gfid> gfid = Gfid::parse(entry);
+    if (!config_.may_hold_files) return gfid && has_deleted(*gfid);
     // A file with a further link has not lost its name.
-    for (const std::string& entry : entries)
-      if (struct stat st;
-          entry.starts_with(held_files::log_prefix) ||
-          (Gfid::parse(entry) && Node::of_name(unlink_.get(), entry).stat(st) == Errno::ok &&
-           st.st_nlink == 1))
-        spared.push_back(entry);
-  }
+    struct stat st{};
+    return entry.starts_with(held_files::log_prefix) ||
+           (gfid && unlinked(*gfid).stat(st) == Errno::ok && st.st_nlink == 1);
+  };
+  std::ranges::copy_if(entries, std::back_inserter(spared), is_needed);
   spared.emplace_back(UndoSlots::file_name);
   salvage_ = std::make_unique<Salvage>(*this, log, config_.now_s);
   if (const Result<Void> loaded = salvage_->load(spared); !loaded)
     return fail(loaded.error().code,
                 "cannot use " + path() + "/.glusterfs/salvage" + because(loaded.error().code) +
                     "; repair the file system or move that directory elsewhere");
-  // These files were unlinked while open when the brick went down. No client has them open now.
   const Errno cleaned = remove_tree(unlink_.get(), ".", false, {}, spared);
   if (cleaned != Errno::ok)
     log.error("cannot empty {}/.glusterfs/unlink: {}; its files take space until they are removed",

@@ -79,6 +79,18 @@ Node Brick::unlinked(const Gfid& gfid) const {
   return Node::of_name(unlink_dir(), gfid.text(), &unlink_path_);
 }
 
+Node Brick::file(const Gfid& gfid) const {
+  struct stat st{};
+  return handle(gfid).stat(st) == Errno::noent ? unlinked(gfid) : handle(gfid);
+}
+
+/// The retired source of a migration has the mode of a linkto file.
+bool Brick::has_deleted(const Gfid& gfid) const {
+  struct stat st{};
+  return unlinked(gfid).stat(st) == Errno::ok && S_ISREG(st.st_mode) && st.st_nlink == 1 &&
+         !is_linkto(st) && handle(gfid).stat(st) == Errno::noent;
+}
+
 Errno Brick::make_second_level(const Gfid& gfid) const {
   const std::string name = HandleName(gfid).second_level();
   if (::mkdirat(first_level(gfid), name.c_str(), 0700) == 0 || errno == EEXIST) return Errno::ok;
@@ -192,8 +204,8 @@ Result<Void> Brick::restore_handle(const LastName& file, bool is_held) const {
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs, and never a
 /// handle without a name, whose space would leak. A file passes through the unlink directory on its
-/// way to salvage, because every release empties that directory when it starts. A file that keeps
-/// its name in a crash is thus left with no surplus link.
+/// way to salvage, because every release removes the further links there when it starts. A file
+/// that keeps its name in a crash is thus left with no surplus link.
 Errno Brick::remove_last_name(const LastName& file, const Log& log,
                               const std::function<int()>& remove_name) const {
   const Gfid& gfid = file.gfid;
@@ -220,14 +232,15 @@ void Brick::release_unlinked(const Gfid& gfid) const {
   if (salvage_->collect(gfid))
     ::unlinkat(unlink_dir(), gfid.text().c_str(), 0);  // the next start removes leftovers
   const bool has_checksums = checksums_->epochs().is_enabled();
-  if (!has_checksums && !changes_->has(gfid)) return;
+  if (!has_checksums && !changes_->has(gfid) && !undo_logs_->has_log(gfid)) return;
   if (struct stat st{}; handle(gfid).stat(st) != Errno::noent) return;
   if (has_checksums) checksums_->remove(gfid);
   changes_->remove(gfid);
+  undo_logs_->remove(gfid);
 }
 
 /// A crash between the steps leaves a name without a handle, which a lookup repairs. The brick
-/// empties the unlink directory when it starts.
+/// removes the other link when it starts.
 Result<Void> Brick::relink(const Gfid& gfid, int dirfd, const std::string& name,
                            bool is_rollback) const {
   const Node unlinked_file = unlinked(gfid);

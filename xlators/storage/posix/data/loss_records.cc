@@ -109,7 +109,7 @@ Result<Void> Posix::load_losses() {
     if (!gfid) continue;
     ino_t ino = 0;
     TRY(const std::string text, offload([&] {
-          if (struct stat st{}; brick_->handle(*gfid).stat(st) == Errno::ok) ino = st.st_ino;
+          if (struct stat st{}; brick_->file(*gfid).stat(st) == Errno::ok) ino = st.st_ino;
           return read_file(fmt::format("{}/{}", directory, name));
         }));
     if (writeback_errors_.restore(*gfid, text, ino)) {

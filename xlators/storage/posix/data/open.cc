@@ -53,7 +53,7 @@ Result<Open::Reply> Posix::serve(Call& call, Open& op) {
   };
   const std::uint64_t creations = target.object().creations;  // another may follow meanwhile
   TRY_VOID(offload_brief(work));
-  FdPtr fd = open_fd(inode, op.flags, call.pid, std::move(file));
+  FdPtr fd = open_fd(inode, op.flags, call, std::move(file));
   fd->slots().get<OpenFile>(index())->creations = creations;
   Open::Reply reply{.fd = std::move(fd)};
   if (is_retired) reply.xdata.set_int(retired_source::key, 1);
@@ -78,8 +78,7 @@ Result<Opendir::Reply> Posix::serve(Call& call, Opendir& op) {
     return Void{};
   };
   TRY_VOID(offload_brief(work));
-  return Opendir::Reply{.fd =
-                            open_fd(inode, O_RDONLY | O_DIRECTORY, call.pid, std::move(directory))};
+  return Opendir::Reply{.fd = open_fd(inode, O_RDONLY | O_DIRECTORY, call, std::move(directory))};
 }
 
 /// cost  none

@@ -53,7 +53,7 @@ void Posix::run_sync(WritebackErrors::Sync& sync, Priority priority,
 /// The mark makes the next holder of the lock rebuild the fragment or roll it back, even if no
 /// client has seen the sync fail. Suspends.
 void Posix::mark_damaged_fragment(const WritebackErrors::Sync& sync) {
-  Target target(*this, inodes().intern(sync.gfid(), S_IFREG));
+  Target target(*this, inodes().intern(sync.gfid(), S_IFREG), deleted_files::reaching({}));
   const Result<Void> marked = offload_brief([&]() -> Result<Void> {
     const std::lock_guard lock(target.object().update);
     TRY_VOID(target.resolve());

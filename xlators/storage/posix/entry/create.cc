@@ -208,7 +208,7 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
     return std::unexpected(std::move(outcome).error());
   }
   made.made(st);
-  reply.fd = open_fd(made.inode, flags, call.pid, std::move(file));
+  reply.fd = open_fd(made.inode, flags, call, std::move(file));
   return reply;
 }
 

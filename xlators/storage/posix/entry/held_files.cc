@@ -23,22 +23,16 @@ Result<Ipc::Reply> Posix::serve_held_files(const Ipc& op) {
   return Ipc::Reply{};
 }
 
-/// Does what the removal of the last name has left out. An open file stays until it is closed.
-/// Suspends.
+/// Frees the file unless it is open or kept. Suspends.
 void Posix::free_held(const InodePtr& inode) {
   constexpr Nanos free_time = std::chrono::seconds(30);
   Object& object = object_of(*inode);
   const Gfid gfid = inode->gfid();
   pending_frees_.add(gfid, free_time);
-  const bool is_unused = object.is_unlinked && !object.is_held && inode->open_fds() == 0;
+  const bool is_unused = object.is_unlinked && !keeps_unlinked(*inode);
   SharedFd cached = is_unused ? object.fd : nullptr;  // its last close frees the blocks
   if (is_unused) forget_unlinked(object);
   offload_brief([&] {
-    const bool has_records = brick_->changes().has(gfid) || brick_->undo_logs().has_log(gfid);
-    if (struct stat st{}; has_records && brick_->handle(gfid).stat(st) == Errno::noent) {
-      brick_->changes().remove(gfid);
-      brick_->undo_logs().remove(gfid);
-    }
     if (is_unused) brick_->release_unlinked(gfid);
     cached.reset();
   });

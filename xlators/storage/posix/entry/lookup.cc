@@ -280,11 +280,12 @@ Result<Lookup::Reply> Posix::lookup_named(Call& call, Lookup& op) {
   return reply;
 }
 
-Result<Lookup::Reply> Posix::lookup_nameless(Call&, Lookup& op) {
+Result<Lookup::Reply> Posix::lookup_nameless(Call& call, Lookup& op) {
   if (!op.loc.inode) return raise(Errno::inval, "the request names no object");
   Target target(*this, op.loc.inode);
   const bool finds_unlinked =
-      op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0 && keeps_unlinked(*op.loc.inode);
+      (op.xdata.get_int(keys::unlinked_lookup).value_or(0) != 0 || deleted_files::reaches(call)) &&
+      keeps_unlinked(*op.loc.inode);
   const bool is_unknown = target.object().backend_ino == 0;
   const std::uint32_t writes_before = target.object().versioned_writes;
   const Settings& settings = *settings_;

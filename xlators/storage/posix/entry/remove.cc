@@ -137,7 +137,7 @@ Result<Unlink::Reply> Posix::serve(Call& call, Unlink& op) {
     } else if (remove_name() != 0) {
       return fail(last_errno(), name());
     }
-    if (!victim.is_linked_elsewhere()) removal.confirm();
+    if (!victim.is_linked_elsewhere()) removal.confirm(is_kept);
     Iatt after = before;
     if (after.nlink > 0) --after.nlink;
     if (victim.is_linked_elsewhere() && victim.object) {

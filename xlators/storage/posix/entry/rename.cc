@@ -289,7 +289,7 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
         plan.ends_a_file() && Node::of_name(to_dir, op.to.name).stat(now) == Errno::ok)
       plan.victim.st.st_nlink = now.st_nlink;
     TRY(st, execute_rename(plan, name()));
-    if (victim.is_dir() || plan.ends_a_file()) removal.confirm();
+    if (victim.is_dir() || plan.ends_a_file()) removal.confirm(victim.is_open);
     reply.stat = attributes_of(st, source.gfid);
     if (object && settings.options.ctime) {
       const Node node = Node::of_name(to_dir, op.to.name);

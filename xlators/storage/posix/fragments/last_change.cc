@@ -307,7 +307,7 @@ Result<Void> recover_changes(const Brick& brick, const Log& log) {
     if (recovered == Errno::ok) continue;
     const std::string problem = fmt::format("{}: cannot roll back the last write to <gfid:{}>: {}",
                                             brick.path(), gfid.text(), describe(recovered));
-    const Result<Void> marked = mark_fragment_failed(brick.handle(gfid));
+    const Result<Void> marked = mark_fragment_failed(brick.file(gfid));
     if (!marked && marked.error() != Errno::noent)
       return brick.fail(recovered,
                         problem + "; free some space, repair the file system or replace the brick");

@@ -140,7 +140,7 @@ Result<Ipc::Reply> Posix::sync_written_fragments() {
     const FdPtr fd = Fd::anonymous(inode, O_RDWR);
     const Result<Fsync::Reply> synced = sync_file(Call{}, fd, false);
     if (synced || is_gone(synced)) continue;
-    Target target(*this, inode);
+    Target target(*this, fd);
     const auto mark_failed = [&]() -> Result<Void> {
       const std::lock_guard lock(target.object().update);
       TRY_VOID(target.resolve());

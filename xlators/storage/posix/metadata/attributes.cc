@@ -107,7 +107,7 @@ Result<StatReply> Posix::stat_target(Call&, F& op, Target& target) {
 /// cost  1 syscall; the first time 1 more for mdata
 Result<Stat::Reply> Posix::serve(Call& call, Stat& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return stat_target(call, op, target);
 }
 
@@ -155,7 +155,7 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
 /// cost  3 syscalls for one kind of attribute (stat, change, stat); times also the mdata xattr
 Result<Setattr::Reply> Posix::serve(Call& call, Setattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return set_attributes(call, op, target);
 }
 
@@ -170,7 +170,7 @@ Result<Fsetattr::Reply> Posix::serve(Call& call, Fsetattr& op) {
 /// cost  2 syscalls
 Result<Access::Reply> Posix::serve(Call& call, Access& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return offload_brief([&]() -> Result<Access::Reply> {
     TRY_VOID(target.resolve());
     const int mask = static_cast<int>(op.mask & 7u);
@@ -186,7 +186,7 @@ Result<Access::Reply> Posix::serve(Call& call, Access& op) {
 /// cost  2 syscalls
 Result<Readlink::Reply> Posix::serve(Call& call, Readlink& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return offload_brief([&]() -> Result<Readlink::Reply> {
     TRY_VOID(target.resolve());
     if (!S_ISLNK(target.before().st_mode)) return fail(Errno::inval, name());

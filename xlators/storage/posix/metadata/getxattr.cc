@@ -162,7 +162,7 @@ Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
     return reply;
   }
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return get_xattrs(call, op, target);
 }
 

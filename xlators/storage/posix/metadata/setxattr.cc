@@ -158,7 +158,7 @@ Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
 /// cost  2 syscalls and 1 for each xattr; see also check_xattr_room
 Result<Setxattr::Reply> Posix::serve(Call& call, Setxattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return set_xattrs(call, op, target);
 }
 
@@ -212,7 +212,7 @@ Result<XdataReply> Posix::remove_xattrs(Call& call, F& op, Target& target) {
 /// cost  3 syscalls; in bulk 2 and 1 for each name
 Result<Removexattr::Reply> Posix::serve(Call& call, Removexattr& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  Target target(*this, std::move(inode), call);
   return remove_xattrs(call, op, target);
 }
 

@@ -164,7 +164,10 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
 /// cost  2 syscalls for each key, 1 for those that are only read; with xdata 1 more
 Result<Xattrop::Reply> Posix::serve(Call& call, Xattrop& op) {
   TRY(InodePtr inode, inode_of(call, op.loc));
-  Target target(*this, std::move(inode));
+  // The brick's own marks for an interrupted change must reach a deleted file too.
+  Target target(
+      *this, std::move(inode),
+      deleted_files::reaching({.time_flags = call.time_flags}, call.pid == pids::translator));
   return apply_xattrop(call, op, target);
 }
 

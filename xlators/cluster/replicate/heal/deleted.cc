@@ -1,0 +1,30 @@
+// Creates the replicas that a deleted open file lacks. See docs/internals/deleted-files.md.
+#include "core/reached.h"
+#include "xlators/cluster/common/heal/deleted_copy.h"
+#include "xlators/cluster/replicate/heal/healer.h"
+
+namespace ashlar::replicate {
+
+/// A brick that is down may have the only blame against the remaining replicas, unless these are a
+/// quorum. The new replicas must not make up that quorum.
+Result<Void> Healer::restore_deleted(const Call& caller, const InodePtr& inode) {
+  Call call = deleted_files::reaching(own_call(caller));
+  const Inspection found = look(call, Loc::of(inode), {}, group_.up());
+  const ChildSet having = succeeded(found.answers), lacking = without_object(found.answers);
+  if (lacking.empty() || !cluster::is_deleted(found.answers)) return Void{};
+  if ((having | lacking) != group_.all() && !group_.quorum().may_heal(having)) return Void{};
+  const ChildSet sources =
+      having - group_.arbiters() - self_accused(found.witnesses, ChangeType::data);
+  if (sources.empty()) return Void{};
+  const Iatt& stat = found.seen[sources.front()]->stat;
+  if (blame_for_new(group_, call, stat, having, lacking) != having)
+    return group_.raise(Errno::notconn, "a brick did not record the blame");
+  replicas_.forget(*inode);
+  for (const std::size_t child : lacking)
+    TRY_VOID(cluster::make_deleted_copy(group_, call, child, stat,
+                                        first_counters(child, found, having)));
+  reached("replicate heal: a deleted open file gets a new replica");
+  return Void{};
+}
+
+}  // namespace ashlar::replicate
