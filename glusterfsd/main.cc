@@ -67,12 +67,15 @@ void choose_address_family(Arguments& arguments) {
       {.pattern = "*-server", .key = "transport.address-family", .value = "inet6"});
 }
 
-/// The log has to outlive the process and need not outlive a reboot, like the pid file.
-void place_request_log(Arguments& arguments) {
+/// These files have to outlive the process and need not outlive a reboot, like the pid file.
+void place_run_files(Arguments& arguments) {
   if (!arguments.is_brick() || arguments.pid_file.empty()) return;
   arguments.overrides.insert(
       arguments.overrides.begin(),
       {.pattern = "*-server", .key = "request-log", .value = arguments.pid_file + ".requests"});
+  arguments.overrides.insert(
+      arguments.overrides.begin(),
+      {.pattern = "*-index", .key = "sync-flag", .value = arguments.pid_file + ".syncing"});
 }
 
 Result<Void> prepare(const Arguments& arguments) {
@@ -195,7 +198,7 @@ int run(int argc, char** argv) {
   arguments->mount_token = origin.description.token;
   arguments->mount_epoch = origin.description.epoch;
   choose_address_family(*arguments);
-  place_request_log(*arguments);
+  place_run_files(*arguments);
   if (ready) ready = prepare(*arguments);
   if (ready) ready = report.daemon.start(arguments->foreground);
   if (!ready) {

@@ -93,6 +93,7 @@ Result<Void> Index::init() {
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
        .mount = options_.mount_id,
+       .sync_flag = options_.sync_flag,
        .ask_storage =
            [this](Ipc& op) {
              Call call;

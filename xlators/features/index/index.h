@@ -54,6 +54,7 @@ class Index final : public Xlator {
     std::string base, watched64 = "trusted.ec.dirty", watched_dirty, watched_pending;
     std::string replicas;
     Seconds checkpoint_interval{60};
+    std::string sync_flag;
     std::string mount_id;
     bool records_clean_stop = true;
     static constexpr auto keys = std::tuple{
@@ -67,6 +68,8 @@ class Index final : public Xlator {
         key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
         key("checkpoint-interval", &Options::checkpoint_interval,
             "Time between syncs of the file system; 0 turns off recovery from power loss"),
+        key("sync-flag", &Options::sync_flag,
+            "A file off the brick's disk that exists while a write-back error may be unrecorded"),
         key("mount-id", &Options::mount_id,
             "For tests: a word that replaces the kernel's identity of the mount"),
         key("record-clean-stop", &Options::records_clean_stop,

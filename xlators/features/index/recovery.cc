@@ -2,8 +2,12 @@
 // it.
 #include "recovery.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "core/mount_identity.h"
 #include "core/reached.h"
+#include "protocol/recovery/dead_brick.h"
 #include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
@@ -31,20 +35,26 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   if (const Errno opened = offload([&] { return file_.open(settings_.directory); });
       opened != Errno::ok)
     return fail(opened, {}, "cannot open the index directory " + settings_.directory);
-  const std::optional<RecoveryRecord> last = offload([&] { return file_.read(); });
+  std::optional<RecoveryRecord> last = offload([&] { return file_.read(); });
   record_.mount = settings_.mount.empty()
                       ? offload([&] { return mount_identity(settings_.directory); })
                       : settings_.mount;
+  if (last && !last->has_lost_cache(record_.mount) && may_have_missed_error(*last)) {
+    reached("recovery: a brick starts after a write-back error that nothing has recorded");
+    doubt_unsynced_epochs(last->epochs);
+    last->is_stopped = false;
+    last->mount = "lost";
+  }
   const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
   record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
   has_synced_ = last && is_complete;
-  const bool has_crashed = last && has_lost_cache(*last);
+  const bool has_crashed = last && last->has_lost_cache(record_.mount);
   continue_epochs(last, has_crashed);
   if (has_crashed)
     log_.warning(
-        "the brick did not stop cleanly and its file system has been mounted again: changes that "
-        "were not synced may be lost; on a replicated or dispersed volume, self-heal now compares "
-        "them with the other bricks");
+        "the brick did not stop cleanly and its file system has been mounted again, or a sync of "
+        "it may have failed: changes that were not synced may be lost; on a replicated or "
+        "dispersed volume, self-heal now compares them with the other bricks");
   if (last) {
     record_.is_unverified = last->is_unverified;
     record_.compared = last->compared;
@@ -66,12 +76,35 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   return Void{};
 }
 
-/// Epochs do not cover what a killed process of an earlier release has left in the cache, so this
-/// syncs it. Suspends.
-bool Recovery::has_lost_cache(const RecoveryRecord& last) {
-  if (last.has_lost_cache(record_.mount)) return true;
-  if (last.is_stopped || last.epochs.generation != 0) return false;
-  return offload([&] { return file_.sync_file_system(); }) != Errno::ok;
+/// A killed process may have received the error of a file and not recorded it, but a sync of the
+/// file system still reports that error. Suspends.
+bool Recovery::may_have_missed_error(const RecoveryRecord& last) {
+  const std::string& flag = settings_.sync_flag;
+  has_unstored_error_ = !flag.empty() && offload([&] { return ::access(flag.c_str(), F_OK) == 0; });
+  return has_unstored_error_ || (!last.is_stopped && sync_file_system() != Errno::ok);
+}
+
+/// Suspends.
+Errno Recovery::sync_file_system() {
+  set_sync_flag(true);
+  const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  has_unstored_error_ = has_unstored_error_ || synced != Errno::ok;
+  if (!has_unstored_error_) set_sync_flag(false);
+  return synced;
+}
+
+/// Suspends.
+void Recovery::set_sync_flag(bool is_set) {
+  const std::string& flag = settings_.sync_flag;
+  if (flag.empty()) return;
+  const Errno changed = offload([&] {
+    if (!is_set) return ::unlink(flag.c_str()) == 0 || errno == ENOENT ? Errno::ok : last_errno();
+    const Descriptor file(::open(flag.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
+    return file ? Errno::ok : last_errno();
+  });
+  if (changed != Errno::ok)
+    log_.warning("cannot {} {}: {}; check that directory", is_set ? "create" : "remove", flag,
+                 describe(changed));
 }
 
 void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed) {
@@ -154,7 +187,7 @@ Result<Void> Recovery::sync() {
                  describe(begun.error()));
   ++record_.epochs.current;
   const bool has_new_epoch = announce_epochs();
-  const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  const Errno synced = sync_file_system();
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
     has_synced_ = true;
@@ -200,6 +233,7 @@ Errno Recovery::store() {
   const RecoveryRecord record = record_;
   const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
   stored_checkpoint_s_ = stored == Errno::ok ? record.checkpoint_s : 0;
+  if (stored == Errno::ok && std::exchange(has_unstored_error_, false)) set_sync_flag(false);
   if (std::exchange(is_stored_, stored == Errno::ok) && !is_stored_)
     log_.warning(
         "cannot write {}/recovery: {}; the brick refuses writes to dispersed files until it "

@@ -26,6 +26,9 @@ class Recovery {
     std::string directory;  ///< Of the index.
     Nanos checkpoint_interval{0};
     std::string mount;  ///< Empty: ask the kernel.
+    /// The kernel reports an error to only one syncfs. This file exists from before such a call
+    /// until the record has its outcome. Empty: there is no such file.
+    std::string sync_flag;
     /// Sends a request to storage/posix. May suspend.
     std::function<Result<Ipc::Reply>(Ipc&)> ask_storage;
     /// Called after each sync of the file system, before the next begins. May suspend.
@@ -69,7 +72,9 @@ class Recovery {
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
   Result<Void> checkpoint(const Dict& command = {});
-  bool has_lost_cache(const RecoveryRecord& last);
+  bool may_have_missed_error(const RecoveryRecord& last);
+  Errno sync_file_system();
+  void set_sync_flag(bool is_set);
   void continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed);
   bool announce_epochs();
   bool sync_written_fragments();
@@ -90,6 +95,7 @@ class Recovery {
   RecoveryRecord record_;
   Mutex mutex_;  ///< Orders syncs and updates of the record.
   bool is_started_ = false, has_synced_ = false;
+  bool has_unstored_error_ = false;
   bool is_stored_ = true, is_discarded_ = false;  ///< The state of the record on the disk.
   std::int64_t stored_checkpoint_s_ = 0;
   std::int64_t known_clock_offset_s_ = 0;  ///< As of the start, or of the last jump.

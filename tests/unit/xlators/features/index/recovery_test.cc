@@ -80,6 +80,16 @@ TEST_F(RecoveryTest, StaysUnverifiedSinceTheLastCheckpointUntilTheDaemonEndsIt) 
   run_brick("fourth", End::clean, [&] { EXPECT_FALSE(is_unverified()); });
 }
 
+TEST_F(RecoveryTest, IsUnverifiedIfItsLastProcessEndedBeforeTheOutcomeOfASyncWasStored) {
+  const std::string flag = base + "/syncing";
+  options["sync-flag"] = flag;
+  run_brick("first", End::killed, [] { this_fiber::sleep_for(std::chrono::seconds(90)); });
+  run_brick("first", End::clean, [&] { EXPECT_FALSE(is_unverified()); });
+  std::ofstream(flag).flush();
+  run_brick("first", End::killed, [&] { EXPECT_TRUE(is_unverified()); });
+  EXPECT_FALSE(std::filesystem::exists(flag));
+}
+
 TEST_F(RecoveryTest, ComparesEverythingWhenItsRecordIsDamaged) {
   run_brick("first", End::clean);
   std::ofstream(index_base + "/recovery") << "rubbish";
