@@ -21,6 +21,7 @@
 #include "protocol/journal.h"
 #include "protocol/journal/codec.h"
 #include "xlators/features/changelog/changes.h"
+#include "xlators/features/changelog/clock_history.h"
 #include "xlators/features/changelog/ctime_guard.h"
 #include "xlators/features/changelog/writer.h"
 #include "xlators/features/common/changed_objects.h"
@@ -84,6 +85,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
     TRY_VOID(check_options(options_));
     if (!options_.is_on) return Void{};
     writer_->open();
+    clock_.store();
     start_writer();
     return Void{};
   }
@@ -132,13 +134,13 @@ class Changelog final : public EveryFopXlator<Changelog> {
       Gfid removed;
       if constexpr (std::same_as<F, Rmdir>)
         if (options_.is_on) removed = gfid_at(call, op.loc);
-      Result<typename F::Reply> reply = next(call, op);
+      Result<typename F::Reply> reply = pass_change(call, op);
       if (must_record(reply)) record_name(call, op, reply, removed);
       return reply;
     } else if constexpr (ChangesObject<F>) {
       if constexpr (AnyOf<F, Write, Discard, Zerofill, CopyFileRange>)
         if (options_.is_on) guard_ctime(op);
-      Result<typename F::Reply> reply = next(call, op);
+      Result<typename F::Reply> reply = pass_change(call, op);
       if (must_record(reply)) record_object(call, op, reply);
       return reply;
     } else {
@@ -158,7 +160,20 @@ class Changelog final : public EveryFopXlator<Changelog> {
   }
 
   void start_writer() {
-    if (!std::exchange(is_writer_started_, true)) nursery_.spawn([this] { writer_->run(); });
+    if (std::exchange(is_writer_started_, true)) return;
+    nursery_.spawn([this] { writer_->run(); });
+    nursery_.spawn([this] {
+      constexpr std::chrono::seconds interval(ClockHistory::store_interval_s);
+      while (this_fiber::sleep_for(interval) != Wake::canceled) clock_.store();
+    });
+  }
+
+  template <class F>
+  Result<typename F::Reply> pass_change(Call& call, F& op) {
+    if (is_writer_started_) clock_.watch();
+    Result<typename F::Reply> reply = next(call, op);
+    if (is_writer_started_) clock_.watch();
+    return reply;
   }
 
   /// Suspends.
@@ -244,6 +259,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
     if (op.op == status_ipc) return Ipc::Reply{.xdata = writer_->status()};
     const std::string_view message = op.xdata.get_bytes(message_key).value_or("");
     Ipc::Reply reply;
+    clock_.watch();
     if (op.op == read_ipc) {
       TRY(const ReadRequest request, decode<ReadRequest>(message));
       TRY(const ReadReply records, writer_->read(request));
@@ -263,7 +279,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
     const std::uint32_t pass_start = request.first_step - request.first_step % steps_per_pass;
     const ChangeScan search{
         .handles = options_.brick + "/.glusterfs",
-        .since_s = request.since_s - scan_margin_s,
+        .since_s = clock_.earliest_ctime_after(request.since_s) - scan_margin_s,
         .cursor = request.first_step - pass_start,
         .end = std::min(request.end_step - pass_start, steps_per_pass),
         .kind = pass_start == 0 ? ChangeScan::Kind::directories : ChangeScan::Kind::others};
@@ -274,6 +290,7 @@ class Changelog final : public EveryFopXlator<Changelog> {
 
   Options options_;
   std::unique_ptr<Writer> writer_;
+  ClockHistory clock_{lane(), log_, options_.brick + "/.glusterfs"};
   bool is_writer_started_ = false;
 };
 

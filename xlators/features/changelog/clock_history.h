@@ -50,6 +50,7 @@ class ClockHistory {
       latest_s_ = now_s;
       is_jump_unstored_ = true;
     }
+    latest_s_ = std::max(latest_s_, now_s);
     if (is_jump_unstored_) write(true);
     is_jump_unstored_ = false;
   }

@@ -8,10 +8,12 @@
 #include "index.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"
+#include "protocol/recovery/clock_jump.h"
 
 namespace ashlar {
 
 void Index::notify(Xlator& from, const Event& event) {
+  if (clock_jump::is_event(event)) return recovery_.notice_clock_jump(nursery_);
   const std::optional<own_damage::Kind> kind = own_damage::kind_in(event);
   if (!kind) return Xlator::notify(from, event);
   if (!dirty_.includes(afr_dirty.text)) return;

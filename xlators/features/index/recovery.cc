@@ -7,6 +7,7 @@
 
 #include "core/mount_identity.h"
 #include "core/reached.h"
+#include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/dead_brick.h"
 #include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
@@ -19,7 +20,8 @@ namespace {
 /// had not written back when a brick started for the first time.
 constexpr std::int64_t scan_margin_s = 60;
 /// The margin must cover one jump, and the differences of two bricks from the daemon's clock.
-constexpr std::int64_t clock_error_max_s = scan_margin_s / 3;
+constexpr std::int64_t clock_error_max_s = clock_jump::error_max_s;
+static_assert(3 * clock_error_max_s <= scan_margin_s);
 /// The other bricks of the set make a checkpoint within this time.
 constexpr Nanos clock_suspicion_min = std::chrono::minutes(10);
 
@@ -56,6 +58,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
         "it may have failed: changes that were not synced may be lost; on a replicated or "
         "dispersed volume, self-heal now compares them with the other bricks");
   if (last) {
+    trusted_checkpoint_s_ = last->checkpoint_s;
     record_.is_unverified = last->is_unverified;
     record_.compared = last->compared;
     record_.seconds_left = last->seconds_left;
@@ -64,7 +67,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
     if (last->checkpoint_s - clock_error_max_s > lane_.wall_time().sec)
       suspect_clock("is behind the brick's last checkpoint");
   }
-  known_clock_offset_s_ = clock_offset_s();
+  known_clock_offset_s_ = clock_jump::offset_s(lane_);
   clock_suspected_at_ = lane_.now();
   if (has_crashed) become_unverified();
   store();
@@ -230,9 +233,12 @@ bool Recovery::sync_written_fragments() {
 }
 
 Errno Recovery::store() {
-  const RecoveryRecord record = record_;
+  RecoveryRecord record = record_;
+  const std::int64_t checkpoint_s = record.checkpoint_s;
+  if (trusted_checkpoint_s_)
+    record.checkpoint_s = std::min(record.checkpoint_s, *trusted_checkpoint_s_);
   const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
-  stored_checkpoint_s_ = stored == Errno::ok ? record.checkpoint_s : 0;
+  stored_checkpoint_s_ = stored == Errno::ok ? checkpoint_s : 0;
   if (stored == Errno::ok && std::exchange(has_unstored_error_, false)) set_sync_flag(false);
   if (std::exchange(is_stored_, stored == Errno::ok) && !is_stored_)
     log_.warning(
@@ -269,16 +275,21 @@ void Recovery::discard_outdated_record() {
 
 // --- The clock -----------------------------------------------------------------------------------
 
-std::int64_t Recovery::clock_offset_s() const {
-  return lane_.wall_time().sec - std::chrono::floor<std::chrono::seconds>(lane_.now()).count();
-}
-
 /// Must precede each use of a time to delimit changes. The next checkpoint stores the result.
 void Recovery::check_clock() {
-  const std::int64_t jump_s = clock_offset_s() - known_clock_offset_s_;
+  const std::int64_t jump_s = clock_jump::offset_s(lane_) - known_clock_offset_s_;
   if (std::abs(jump_s) <= clock_error_max_s) return;
   known_clock_offset_s_ += jump_s;
   suspect_clock(fmt::format("has jumped by {} s", jump_s));
+}
+
+void Recovery::notice_clock_jump(Nursery& nursery) {
+  if (!is_started_ || nursery.is_closing()) return;
+  check_clock();
+  nursery.spawn([this] {
+    const std::lock_guard turn(mutex_);
+    if (!record_.is_stopped) store();
+  });
 }
 
 void Recovery::suspect_clock(std::string_view reason) {
@@ -296,6 +307,7 @@ void Recovery::compare_clocks(const Dict& request) {
   const std::int64_t daemon_s = request.get_int(recovery_keys::daemon_time).value_or(now_s);
   const bool was_suspect = record_.is_clock_suspect;
   check_clock();
+  trusted_checkpoint_s_.reset();
   if (daemon_s < now_s - clock_error_max_s || daemon_s > now_s + clock_error_max_s)
     suspect_clock("differs from that of a self-heal daemon");
   else if (!record_.is_unverified && lane_.now() - clock_suspected_at_ > clock_suspicion_min)

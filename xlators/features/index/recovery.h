@@ -68,6 +68,8 @@ class Recovery {
   Result<Void> run_command(const Call& call, const Dict& xattrs);
   /// Handles the xdata of recovery_keys::trim_recent_ipc. Suspends.
   void compare_clocks(const Dict& request);
+  /// Handles clock_jump::event(), and stores the outcome in `nursery`.
+  void notice_clock_jump(Nursery& nursery);
 
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
@@ -80,7 +82,6 @@ class Recovery {
   bool sync_written_fragments();
   void discard_outdated_record();
   void become_unverified();
-  std::int64_t clock_offset_s() const;
   void check_clock();
   void suspect_clock(std::string_view reason);
   Result<Void> sync();
@@ -100,6 +101,9 @@ class Recovery {
   std::int64_t stored_checkpoint_s_ = 0;
   std::int64_t known_clock_offset_s_ = 0;  ///< As of the start, or of the last jump.
   Nanos clock_suspected_at_{0};
+  /// The checkpoint of the previous process, until a daemon has compared this process's clock. A
+  /// clock that is ahead must not date a later one, because a reboot can correct it without a trace.
+  std::optional<std::int64_t> trusted_checkpoint_s_;
 };
 
 }  // namespace ashlar

@@ -7,6 +7,7 @@
 
 #include "protocol/brick/late_blocks.h"
 #include "protocol/fops/effects.h"
+#include "protocol/recovery/clock_jump.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/last_change.h"
@@ -155,6 +156,7 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   if constexpr (WritesToDisk<F>) {
     const Shield shield;
     change_permits_.acquire();
+    watch_clock();
     bytes_in_flight_ += new_bytes;
     // Salvage yields beforehand, because not every fop can be repeated after ENOSPC.
     if (brick_->salvage().files() > 0)
@@ -169,6 +171,7 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   if constexpr (WritesToDisk<F>) {
     bytes_in_flight_ -= new_bytes;
     change_permits_.release();
+    watch_clock();
   }
   if constexpr (ChangesData<F> || std::same_as<F, Truncate>)
     if (reply && brick_->file_system().counts_blocks_late)
@@ -180,6 +183,13 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
       !reply.error().xdata.contains(keys::preop_check_failed))
     log_storage_error(F::name, describe_object(op), reply.error());
   return reply;
+}
+
+void Posix::watch_clock() {
+  const std::int64_t offset_s = clock_jump::offset_s(lane());
+  if (std::abs(offset_s - clock_offset_s_) <= clock_jump::error_max_s) return;
+  clock_offset_s_ = offset_s;
+  notify_parents(clock_jump::event());
 }
 
 /// This follows the fop, because a sync can fail while the fop runs.

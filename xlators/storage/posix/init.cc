@@ -10,6 +10,7 @@
 #include "core/usable_space.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/brick/own_damage.h"
+#include "protocol/recovery/clock_jump.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
@@ -95,6 +96,7 @@ Result<Void> Posix::init() {
   TRY_VOID(recent_.emplace(*brick_, log_).load());
   offload_brief([this] { prepare_disk_probe(); });
   fds_.fit_to_limit();
+  clock_offset_s_ = clock_jump::offset_s(lane());
   scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
                     [this](const Gfid& gfid) { sync_suspect_file(gfid); });
   scrubber_->start(options);

@@ -303,6 +303,8 @@ class Posix final : public EveryFopXlator<Posix> {
   /// Adds the state of a damaged copy to a reply, or replaces the reply by an error.
   template <class F>
   void report_damage(const F& op, Result<typename F::Reply>& reply);
+  /// A change gets its ctime from the clock, and recovery finds it by that time.
+  void watch_clock();
   void log_storage_error(std::string_view fop_name, const std::string& object,
                          const Error& error) const;
 
@@ -591,6 +593,7 @@ class Posix final : public EveryFopXlator<Posix> {
   Descriptor probe_file_;               ///< Used only by that probe, in the thread pool.
   std::vector<std::string> block_devices_;
   bool is_failed_ = false;
+  std::int64_t clock_offset_s_ = 0;  ///< As of the start, or of the last jump.
   Condition settings_changed_;
 };
 

@@ -1,6 +1,8 @@
 // The change journal's records, cursors and gaps, on a real directory and with virtual time.
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <chrono>
 #include <cstdint>
@@ -241,6 +243,47 @@ class ChangelogTest : public XlatorTest {
     return records;
   }
 };
+
+TEST_F(ChangelogTest, AScanFindsWhatChangedWhileTheClockWasBehind) {
+  for (const std::string_view when : {"never", "during a change", "at the start"}) {
+    std::string brick = fs::temp_directory_path() / "journal-XXXXXX";
+    ASSERT_NE(::mkdtemp(brick.data()), nullptr);
+    const std::string handle = brick + "/.glusterfs/00/00/" + Gfid::reserved(9).text();
+    fs::create_directories(fs::path(handle).parent_path());
+    std::ofstream(handle).put('x');
+    struct stat st{};
+    ASSERT_EQ(::stat(handle.c_str(), &st), 0);
+    // The file has the machine's time, which plays the part of the wrong one.
+    const std::int64_t read_until_s = st.st_ctim.tv_sec + 3600;
+    lane.shift_clock(std::chrono::seconds(read_until_s - lane.wall_time().sec));
+    const OptionMap options = {{"changelog", "on"}, {"changelog-brick", brick}};
+    with(ashlar_xlator, options, [&] {
+      if (when != "during a change") return;
+      child->on<Write>([](Call&, Write&) { return Write::Reply{}; });
+      lane.shift_clock(-1h);
+      Call call;
+      EXPECT_TRUE(send(call, grouped_write(Fd::anonymous(inode(9), O_RDWR), {{5, "a"}})));
+      lane.shift_clock(1h);
+    });
+    if (when == "at the start") {
+      lane.shift_clock(-1h);
+      with(ashlar_xlator, options, [] {});
+      lane.shift_clock(1h);
+    }
+    with(ashlar_xlator, options, [&] {
+      Call call;
+      Ipc op{.op = scan_ipc};
+      op.xdata.set_bytes(message_key, encode(ScanRequest{.since_s = read_until_s,
+                                                         .first_step = steps_per_pass,
+                                                         .end_step = steps_per_pass + 1}));
+      const Ipc::Reply reply = send(call, op).value();
+      EXPECT_EQ(decode<ScanReply>(*reply.xdata.get_bytes(message_key))->gfids.size(),
+                when == "never" ? 0U : 1U)
+          << when;
+    });
+    fs::remove_all(brick);
+  }
+}
 
 TEST_F(ChangelogTest, RecordsEachRangeOfAGroupedWrite) {
   constexpr std::uint64_t mib = 1 << 20;

@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "core/mount_identity.h"
+#include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/features/index/index_test.h"
@@ -162,6 +163,27 @@ TEST_F(RecoveryTest, ComparesEverythingIfItsClockWasWrongBeforeThePowerLoss) {
       EXPECT_EQ(state(recovery_keys::unverified_since) == 0, how != "right") << how;
     });
   }
+}
+
+TEST_F(RecoveryTest, AClockThatNoDaemonHasComparedDatesNoCheckpoint) {
+  using namespace std::chrono_literals;
+  run_brick("first", End::clean);
+  const std::int64_t stopped_s = lane.wall_time().sec;
+  lane.shift_clock(1h);  // the next boot corrects this, after the server has been off for as long
+  run_brick("second", End::killed, [] { this_fiber::sleep_for(90s); });
+  run_brick("third", End::clean,
+            [&] { EXPECT_LE(state(recovery_keys::unverified_since), stopped_s); });
+}
+
+TEST_F(RecoveryTest, RemembersAClockThatWasWrongOnlyDuringAChange) {
+  using namespace std::chrono_literals;
+  run_brick("first", End::killed, [&] {
+    lane.shift_clock(-5min);
+    graph->top().notify(*child, clock_jump::event());
+    lane.shift_clock(5min);
+    this_fiber::sleep_for(1s);
+  });
+  run_brick("second", End::clean, [&] { EXPECT_EQ(state(recovery_keys::unverified_since), 0); });
 }
 
 TEST_F(RecoveryTest, ListsEverythingAfterAStepOfItsClockUntilItsSetIsVerified) {
