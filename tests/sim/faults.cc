@@ -374,6 +374,7 @@ void Faults::inject_errors(RandomStream& random, const Bricks& bricks) {
     default:
       say("write-back on bricks {} fails with errno {}", fmt::join(bricks, ", "), code);
       errors.write_back = code;
+      errors.fails_in_background = random.one_in(2);
   }
   for (const std::size_t brick : bricks) cluster_.file_system(brick).set_errors(errors);
   // An error has an effect only if an operation meets it, so this fault lasts longer than others.

@@ -102,6 +102,7 @@ void FileSystem::set_errors(const Errors& errors) {
 
 ssize_t FileSystem::before_read(int fd, std::size_t offset, std::size_t size) {
   const auto all = static_cast<ssize_t>(size);
+  if (errors_.fails_in_background) perhaps_fail_in_background(fd);
   if (!errors_.has_bad_sectors || !belongs_to_volume(fd)) return all;
   const OwnCalls own;
   File* file = file_of(fd);
@@ -170,8 +171,27 @@ int FileSystem::sync_file(int fd, bool is_datasync) {
     else if (committed_)
       committed_->nodes[stat_of(fd).st_ino].data = file->durable;
   }
+  return take_error(fd);
+}
+
+int FileSystem::take_error(int fd) {
+  const OwnCalls own;
+  File* file = file_of(fd);
+  const int unseen = file ? std::exchange(file->unseen_error, 0) : 0;
   const auto unreported = unreported_.extract(fd);
-  return unreported ? unreported.mapped() : 0;
+  return unreported ? unreported.mapped() : unseen;
+}
+
+/// The kernel keeps the size of a cached inode.
+void FileSystem::perhaps_fail_in_background(int fd) {
+  if (!belongs_to_volume(fd)) return;
+  const OwnCalls own;
+  File* file = file_of(fd);
+  if (!file || content_of(file->fd) == file->durable || !random_.one_in(3)) return;
+  file->durable.resize(size_of(file->fd));
+  fail_write_back(*file, file->durable.size());
+  file->unseen_error = errors_.write_back;
+  foreign_errors = std::max(foreign_errors, 1U);
 }
 
 /// The file returns to its durable content, with its old or its new size.

@@ -21,7 +21,8 @@ namespace ashlar::sim {
 /// - fdatasync and O_DSYNC commit the journal only if the file's size or allocation has changed.
 /// - Data that was not synced survives or not, sector by sector, independently of the metadata.
 /// - A failed write-back discards the data. Each descriptor that is open on the file at that time
-///   reports the error once.
+///   reports the error once. If it fails in the background, so do the next syncfs, and a later
+///   descriptor while no other has reported the error.
 class FileSystem {
  public:
   static constexpr std::size_t sector_bytes = 512;
@@ -31,6 +32,7 @@ class FileSystem {
     int write = 0;                 ///< The errno with which half of the writes fail.
     int write_back = 0;            ///< The errno with which syncing fails.
     bool has_bad_sectors = false;  ///< One sector of each file is unreadable until it is written.
+    bool fails_in_background = false;  ///< `write_back` also strikes just before some reads.
   };
 
   FileSystem(const std::string& brick, RandomStream random);
@@ -86,6 +88,7 @@ class FileSystem {
   /// These return 0 or an errno.
   int sync_file(int fd, bool is_datasync);
   int sync_all();
+  int take_error(int fd);
 
  private:
   /// A regular file.
@@ -95,6 +98,7 @@ class FileSystem {
     bool needs_commit = true;  ///< Size or allocation has changed since the last sync.
     /// Chosen at the first read while there are bad sectors; npos after it has been written.
     std::optional<std::size_t> bad_offset;
+    int unseen_error = 0;
   };
 
   File* file_at(const std::string& path);
@@ -102,6 +106,7 @@ class FileSystem {
   void forget_files();
   void commit_journal();
   std::string partly_written(const std::string& durable, const std::string& cached);
+  void perhaps_fail_in_background(int fd);
   void fail_write_back(File& file, std::size_t cached_bytes);
 
   const std::string brick_;

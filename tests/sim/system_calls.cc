@@ -252,6 +252,11 @@ int fdatasync(int fd) {
   return file_system ? result_of(file_system->sync_file(fd, true)) : 0;
 }
 
+int sync_file_range(int fd, off64_t, off64_t, unsigned) {
+  FileSystem* file_system = FileSystem::of(fd);
+  return file_system ? result_of(file_system->take_error(fd)) : 0;
+}
+
 int syncfs(int fd) noexcept {
   FileSystem* file_system = FileSystem::of(fd);
   return file_system ? result_of(file_system->sync_all()) : 0;

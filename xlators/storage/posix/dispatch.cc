@@ -176,6 +176,11 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   if constexpr (ChangesData<F> || std::same_as<F, Truncate>)
     if (reply && brick_->file_system().counts_blocks_late)
       reply->xdata.set_int(late_blocks::key, 1);
+  if constexpr (AnyOf<F, Read, Seek, Rchecksum>) {
+    if (op.fd) check_write_back(op.fd->gfid());
+  } else if constexpr (std::same_as<F, Lookup>) {
+    if (reply && reply->xdata.contains(keys::content)) check_write_back(reply->stat.gfid);
+  }
   if (scrubber_) scrubber_->settle_damage();
   // ENXIO is the answer of a SEEK that finds no more data.
   if (reply || (std::same_as<F, Seek> && reply.error() == Errno::nxio)) report_damage(op, reply);

@@ -369,6 +369,9 @@ class Posix final : public EveryFopXlator<Posix> {
   Result<Fsync::Reply> sync_file(const Call& call, const FdPtr& fd, bool is_data_only);
   /// Runs `work`, which may call Sync::run(), in the thread pool and records the outcome. Suspends.
   void run_sync(WritebackErrors::Sync& sync, Priority priority, const std::function<void()>& work);
+  void end_sync(WritebackErrors::Sync& sync);
+  /// Must follow a read, which returns old data if a write-back has failed unnoticed. May suspend.
+  void check_write_back(const Gfid& gfid);
   /// Returns null for an anonymous fd.
   std::uint64_t* failures_seen_by(Fd& fd) const;
   void mark_damaged_fragment(const WritebackErrors::Sync& sync);

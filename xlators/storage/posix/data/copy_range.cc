@@ -138,6 +138,7 @@ Result<CopyFileRange::Reply> Posix::serve(Call& call, CopyFileRange& op) {
     return Void{};
   };
   TRY_VOID(offload(copy, call.priority));
+  check_write_back(from.gfid());
   // The other bricks of the set would have other bytes in the destination, and nobody would know.
   if (is_locked && writeback_errors_.may_have_lost(from.gfid()))
     return raise(Errno::io, "a write-back has failed, so the source of the copy may be damaged");

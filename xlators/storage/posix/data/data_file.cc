@@ -364,8 +364,20 @@ Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_fai
 }
 
 void DataFile::start_write_back(const std::function<void(Errno)>& on_failure) const {
-  if (::sync_file_range(fd(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
-    return;
+  report_write_back(
+      ::sync_file_range(fd(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE),
+      on_failure);
+}
+
+/// The kernel reports the error of the whole file, whichever range the caller waits for.
+void DataFile::check_write_back(const std::function<void(Errno)>& on_failure) const {
+  constexpr off64_t beyond_end = off64_t{1} << 62;
+  report_write_back(::sync_file_range(fd(), beyond_end, 1, SYNC_FILE_RANGE_WAIT_BEFORE),
+                    on_failure);
+}
+
+void DataFile::report_write_back(int result, const std::function<void(Errno)>& on_failure) const {
+  if (result == 0) return;
   const auto error = static_cast<Errno>(fold_device_error(errno));
   if (error == Errno::nosys || error == Errno::perm) return;  // a sandbox does not offer the call
   on_failure(error);

@@ -69,8 +69,11 @@ class DataFile {
   /// Waits for the write-back that is in progress, and starts that of the other changed pages. This
   /// makes nothing durable. A failed write-back has the same effects as in sync().
   void start_write_back(const std::function<void(Errno)>& on_failure) const;
+  /// Only collects the error of an earlier write-back. It neither writes nor waits.
+  void check_write_back(const std::function<void(Errno)>& on_failure) const;
 
  private:
+  void report_write_back(int result, const std::function<void(Errno)>& on_failure) const;
   void drop_unwritten(Errno error) const;
   struct Edit;
   template <class Apply>

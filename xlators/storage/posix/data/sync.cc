@@ -1,5 +1,6 @@
 // fsync and fsyncdir, and the requests about failed write-backs
 // (docs/internals/write-back-errors.md).
+#include "core/reached.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/local/file_revocation.h"
 #include "protocol/recovery_keys.h"
@@ -37,6 +38,21 @@ void Posix::run_sync(WritebackErrors::Sync& sync, Priority priority,
                      const std::function<void()>& work) {
   sync.begin();
   offload([&] { work(); }, priority);
+  end_sync(sync);
+}
+
+/// cost  0; 3 syscalls for a file with writes that neither a sync nor a checkpoint has covered
+void Posix::check_write_back(const Gfid& gfid) {
+  if (!changed_files_.may_contain(gfid) || !writeback_errors_.has_unsynced_writes(gfid)) return;
+  WritebackErrors::Sync sync(writeback_errors_, gfid, false);
+  offload_brief([&] { sync.check_write_back(*brick_); });
+  end_sync(sync);
+  if (sync.error() == Errno::ok) return;
+  reached("posix: a read reveals a failed write-back");
+  log_.error("write-back of <gfid:{}> failed: {}", gfid.text(), describe(sync.error()));
+}
+
+void Posix::end_sync(WritebackErrors::Sync& sync) {
   sync.end();
   if (sync.error() == Errno::ok) return;
   if (sync.has_damaged_fragment()) mark_damaged_fragment(sync);

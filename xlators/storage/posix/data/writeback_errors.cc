@@ -84,6 +84,16 @@ void WritebackErrors::Sync::start_write_back(const Brick& brick) {
   });
 }
 
+/// A new descriptor gets only an error that no other has reported, and leaves theirs to them.
+void WritebackErrors::Sync::check_write_back(const Brick& brick) {
+  const Descriptor own = brick.open_file(gfid_, O_RDONLY | O_CLOEXEC | O_NOATIME);
+  if (!own) return;  // the next checkpoint finds the error
+  const Node node = Node::of_fd(own.get());
+  DataFile(brick, gfid_, node).check_write_back([&](Errno error) {
+    announce_failure(brick, node, error);
+  });
+}
+
 /// Readers must know of the damage before the cached pages are dropped.
 void WritebackErrors::Sync::announce_failure(const Brick& brick, const Node& node, Errno error) {
   if (error_ != Errno::ok) return;

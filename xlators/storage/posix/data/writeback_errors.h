@@ -53,6 +53,8 @@ class WritebackErrors {
     /// Takes the place of run() for DataFile::start_write_back(), after which the file's writes
     /// still count as unsynced. Any thread; blocks.
     void start_write_back(const Brick& brick);
+    /// The same for DataFile::check_write_back(). It needs no begin().
+    void check_write_back(const Brick& brick);
     /// Call this after the last run(), to record the outcome.
     void end();
 

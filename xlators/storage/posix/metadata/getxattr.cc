@@ -170,6 +170,7 @@ Result<Getxattr::Reply> Posix::serve(Call& call, Getxattr& op) {
 Result<Fgetxattr::Reply> Posix::describe_local_file(Target& target) {
   if (!target.file()) return raise(Errno::opnotsupp);
   TRY_VOID(offload_brief([&] { return target.resolve_open(); }));
+  check_write_back(target.gfid());
   if (!S_ISREG(target.before().st_mode) || writeback_errors_.loss_of(target.gfid()) != 0)
     return raise(Errno::opnotsupp);
   const LocalFile file{.pid = process_number(lane()),
