@@ -3,12 +3,14 @@
 //
 // Place     client graph, above the cluster xlators; one child.
 // Promise   each fop leaves with Call::time set to now, and Call::time_flags to the times of the
-//           object and its parent that the fop changes. Objects without stored times (made before
-//           the feature) get them after a lookup; when that fails the lookup succeeds all the same.
+//           object and its parent that the fop changes. A change of data is stamped later than the
+//           file's last known ctime. Objects without stored times (made before the feature) get
+//           them after a lookup; when that fails the lookup succeeds all the same.
 // source    docs/internals/brick-xattrs.md
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound_steps.h"
+#include "protocol/fops/slow_clock.h"
 
 namespace ashlar {
 namespace {
@@ -42,6 +44,11 @@ std::uint32_t times_changed_by_setattr(std::uint32_t valid) {
   constexpr std::uint32_t owner = setattr_valid::mode | setattr_valid::uid | setattr_valid::gid;
   return valid == 0 || (valid & owner) != 0 ? ctime : 0;
 }
+
+/// The latest ctime that this client has seen of a file, if that was ahead of its clock.
+struct LaterCtime final : Slot {
+  FileTime time;
+};
 
 }  // namespace
 
@@ -77,12 +84,21 @@ class Utime final : public EveryFopXlator<Utime> {
     } else {
       call.time_flags |= times_changed<F>(options_.noatime);
     }
+    if constexpr (times_changed<F>(true) == (mtime | ctime) && !std::same_as<F, CopyFileRange>)
+      if (Inode* file = target_inode(op)) follow_later_ctime(*file, call.time);
+    if constexpr (std::same_as<F, CopyFileRange>)
+      if (op.to) follow_later_ctime(*op.to->inode(), call.time);
     if constexpr (AnyOf<F, Write, Fsetattr>)
       if (const Iatt* reported = op.xdata.get_iatt(compound_keys::acknowledged_at)) {
         call.time = reported->ctime;
         op.xdata.erase(compound_keys::acknowledged_at);
       }
-    return next(call, op);
+    Result<typename F::Reply> reply = next(call, op);
+    if constexpr (requires { reply->stat; })
+      if (reply) record_ctime(reply->stat, call.time);
+    if constexpr (requires { reply->poststat; })
+      if (reply) record_ctime(reply->poststat, call.time);
+    return reply;
   }
 
   Result<Void> reconfigure(const OptionMap& map) override {
@@ -91,6 +107,21 @@ class Utime final : public EveryFopXlator<Utime> {
   }
 
  private:
+  void record_ctime(const Iatt& stat, const FileTime& asked_at) {
+    if (stat.ctime <= asked_at || !stat.is_regular() || stat.gfid.is_null()) return;
+    if (stat.ctime <= lane().wall_time()) return;
+    FileTime& known = inodes().intern(stat)->slots().get_or_make<LaterCtime>(index()).time;
+    known = std::max(known, stat.ctime);
+  }
+
+  /// Caches recognize new content by its ctime. The bricks take a stamp that is a little too old for
+  /// that of a request which another has overtaken, and would leave the ctime as it is.
+  void follow_later_ctime(Inode& file, FileTime& stamp) {
+    auto* known = file.slots().get<LaterCtime>(index());
+    if (known == nullptr || stamp > known->time || is_from_slow_clock(stamp, known->time)) return;
+    stamp = known->time = next_nanosecond(known->time);
+  }
+
   /// Makes the bricks store the times that they report now. Suspends.
   /// cost  1 round trip, once for each object
   void store_times(const Call& call, const Loc& loc, const Iatt& stat) {

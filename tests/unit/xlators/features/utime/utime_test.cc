@@ -1,3 +1,5 @@
+#include <fcntl.h>
+
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -65,6 +67,26 @@ TEST_F(UtimeTest, FlagsTheTimesThatEachFopChanges) {
     EXPECT_EQ(flags<Setxattr>(), ctime);
     EXPECT_EQ(flags<Fsetxattr>(), ctime);
     EXPECT_EQ(flags<Xattrop>(), 0u);
+  });
+}
+
+TEST_F(UtimeTest, StampsAWriteLaterThanTheCtimeFromAFasterClock) {
+  with(ashlar_xlator, {}, [&] {
+    const FdPtr fd = Fd::anonymous(inode(9), O_RDWR);
+    const FileTime ahead{.sec = lane.wall_time().sec + 1};
+    child->on<Fstat>([&](Call&, Fstat&) {
+      return Fstat::Reply{.stat = {.gfid = fd->gfid(), .ctime = ahead, .mode = S_IFREG}};
+    });
+    Call call;
+    ASSERT_TRUE(send(call, Fstat{.fd = fd}));
+    flags(Write{.fd = fd});
+    const FileTime first = stamped;
+    EXPECT_GT(first, ahead);
+    flags(Write{.fd = fd});
+    EXPECT_GT(stamped, first);
+    this_fiber::sleep_for(std::chrono::seconds(5));
+    flags(Write{.fd = fd});
+    EXPECT_EQ(stamped, lane.wall_time());
   });
 }
 
