@@ -61,9 +61,9 @@ inline Result<Survey> survey_once(const std::vector<Xlator*>& bricks, const Call
   for (auto& [gfid, file] : survey) {
     std::map<State, std::size_t> counts;
     for (const std::size_t brick : file.holders) ++counts[lists[brick]->at(gfid)];
-    // A minority awaits a client in vain if the client has closed the file on the other bricks.
-    file.is_in_use = counts[State::open] > 0 ||
-                     (counts[State::awaited] > 0 && 2 * file.holders.size() >= bricks.size());
+    // Heal cannot restore a file that most bricks have freed.
+    file.is_in_use = counts[State::open] + counts[State::awaited] > 0 &&
+                     2 * (up - file.holders.size()) <= bricks.size();
     file.is_complete = file.holders.size() == up;
     file.is_overdue = up == bricks.size() && counts[State::overdue] == file.holders.size();
   }

@@ -109,12 +109,12 @@ Result<ChildSet> with_name_of_quorum(const Group& group, const Answers<Lookup>& 
   return good & most;
 }
 
-/// With a thin arbiter, one brick is enough to serve a file that is unlinked but open.
+/// One of two bricks is enough to keep a file that is unlinked but open, and with it its shards.
 std::optional<Lookup::Reply> find_at_sole_holder(const Group& group, const Lookup& op,
                                                  const Answers<Lookup>& answers) {
   const ChildSet having = succeeded(answers);
-  if (group.thin_arbiter() == nullptr || !op.xdata.contains(keys::unlinked_lookup) ||
-      having.size() != 1 || without_object(answers).empty())
+  if (group.size() != 2 || !op.xdata.contains(keys::unlinked_lookup) || having.size() != 1 ||
+      without_object(answers).empty())
     return std::nullopt;
   const Lookup::Reply& reply = **answers[having.front()];
   return reply.stat.nlink == 0 ? std::optional(reply) : std::nullopt;
@@ -372,12 +372,12 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     if (auto answered = lookup_on_subset(call, op)) return *std::move(answered);
   std::uint64_t asked_at = replicas_.epoch();
   Answers<Lookup> answers = send_lookup(call, op);
-  if (auto held = find_at_sole_holder(group_, op, answers)) return *std::move(held);
   if (lacks_quorum(op, answers) && healer_.can_begin() && call.pid != pids::heal_info) {
     restore_missing(call, op.loc.inode, answers);
     asked_at = replicas_.epoch();
     answers = send_lookup(call, op);
   }
+  if (auto held = find_at_sole_holder(group_, op, answers)) return *std::move(held);
   if (op.xdata.contains(cluster::settle_name_key)) TRY_VOID(check_no_return(group_, answers));
   if (op.loc.is_named() && !without_gfid(answers).empty()) {
     const Result<Healed> healed = heal_name_if_possible(call, op, answers);

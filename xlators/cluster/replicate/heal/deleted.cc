@@ -5,13 +5,15 @@
 
 namespace ashlar::replicate {
 
-/// A brick that is down may have the only blame against the remaining replicas, unless these are a
-/// quorum. The new replicas must not make up that quorum.
+/// A majority that lacks the file may have changed it, and freed it together with its blame and its
+/// shards. A brick that is down may have the only blame against the remaining replicas, unless
+/// these are a quorum.
 Result<Void> Healer::restore_deleted(const Call& caller, const InodePtr& inode) {
   Call call = deleted_files::reaching(own_call(caller));
   const Inspection found = look(call, Loc::of(inode), {}, group_.up());
   const ChildSet having = succeeded(found.answers), lacking = without_object(found.answers);
   if (lacking.empty() || !cluster::is_deleted(found.answers)) return Void{};
+  if (2 * lacking.size() > group_.size()) return Void{};
   if ((having | lacking) != group_.all() && !group_.quorum().may_heal(having)) return Void{};
   const ChildSet sources =
       having - group_.arbiters() - self_accused(found.witnesses, ChangeType::data);

@@ -16,6 +16,17 @@ namespace {
 
 class IncompleteReplicaTest : public GroupTest {
  public:
+  /// Returns the descriptor of a deleted file, which the first `lacking` bricks have lost.
+  FdPtr open_deleted(GroupClient& client, std::size_t lacking) {
+    make_file(client, "f", "content");
+    const FdPtr fd = open_file(client, "f");
+    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+    for (std::size_t brick = 0; brick < lacking; ++brick)
+      without(brick, [&] {
+        std::filesystem::remove(group->path(brick) + "/.glusterfs/unlink/" + fd->gfid().text());
+      });
+    return fd;
+  }
   void with(SimGroup::Plan plan, const std::function<void(GroupClient&)>& body) {
     SCOPED_TRACE(fmt::format("{} bricks, arbiter {}", plan.bricks, plan.has_arbiter));
     plan.has_times = has_times;
@@ -509,7 +520,7 @@ TEST_F(IncompleteReplicaTest, ATruncationThatAnUnlinkOvertakesReachesAllReplicas
 
 // --- Counters -----------------------------------------------------------------------------------
 
-TEST_F(IncompleteReplicaTest, ADirtyDeletedFileTakesACountOnlyIfItsReplicasAgree) {
+TEST_F(IncompleteReplicaTest, ADirtyDeletedFileIsHealedBeforeItTakesACount) {
   for (const bool do_agree : {true, false})
     with({}, [&](GroupClient& client) {
       make_file(client, "f", "");
@@ -523,7 +534,15 @@ TEST_F(IncompleteReplicaTest, ADirtyDeletedFileTakesACountOnlyIfItsReplicasAgree
       Fxattrop add{.fd = fd, .flags = XattropFlags::add64};
       add.dict.set_bytes(DictKey("trusted.counter"), std::string(8, '\1'));
       add.xdata.set_int(counter_keys::was_read, 1);
-      EXPECT_EQ(client.send(add).has_value(), do_agree);
+      EXPECT_EQ(outcome(client, add), Errno::again);
+      EXPECT_EQ(outcome(client, add), Errno::ok);
+      std::set<std::array<char, 8>> counts;
+      for (std::size_t brick = 0; brick < group->size(); ++brick) {
+        std::array<char, 8> count{};
+        ::getxattr((group->path(brick) + kept).c_str(), "trusted.counter", count.data(), 8);
+        counts.insert(count);
+      }
+      EXPECT_EQ(counts.size(), 1U);
     });
 }
 
@@ -638,15 +657,18 @@ TEST_F(IncompleteReplicaTest, HealRemovesTheOldNameOfAFileThatHasJustBecomeAnAno
 
 /// Shard removes the other blocks of such a file, which would then read as zeros.
 TEST_F(IncompleteReplicaTest, ARemovedFileThatOnlyAMinorityKeepsOpenStaysStale) {
-  for (const std::size_t bricks : {2U, 3U})
-    with({.bricks = bricks, .options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
-      make_file(client, "f", "content");
-      const FdPtr fd = open_file(client, "f");
-      ASSERT_TRUE(client.send(Unlink{.loc = named(client, "f")}));
-      for (std::size_t brick = 0; brick + 1 < bricks; ++brick) without(brick, [] {});
-      for (int read = 0; read < 2; ++read)
-        EXPECT_EQ(outcome(client, Read{.fd = fd, .size = 1}), Errno::stale) << read;
-    });
+  with({.options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
+    const FdPtr fd = open_deleted(client, 2);
+    for (int read = 0; read < 2; ++read)
+      EXPECT_EQ(outcome(client, Read{.fd = fd, .size = 1}), Errno::stale) << read;
+  });
+}
+
+TEST_F(IncompleteReplicaTest, AClientRestoresTheDeletedFileThatItsQuorumLacks) {
+  with({.bricks = 2, .options = {{"quorum-type", "auto"}}}, [&](GroupClient& client) {
+    const FdPtr fd = open_deleted(client, 1);
+    EXPECT_EQ(client.send(Read{.fd = fd, .size = 100}).value().data.size(), 7U);
+  });
 }
 
 TEST_F(IncompleteReplicaTest, AnOpenFailsIfTheArbiterHasJustRemovedTheFileAndABrickIsDown) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/brick/deleted_files.h"
 #include "protocol/cluster/lag.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
@@ -238,14 +239,14 @@ TEST_F(ThinArbiterTest, AnUnlinkedFileIsNotReportedGoneWhileOneBrickHasItOpen) {
       const auto found = client.send(look);
       EXPECT_TRUE(found && found->stat.nlink == 0);
       fd = {};
-      settle();
+      this_fiber::sleep_for(deleted_files::keep_time + std::chrono::minutes(1));
       const auto gone = client.send(look);
       EXPECT_TRUE(!gone && (gone.error() == Errno::stale || gone.error() == Errno::noent));
       graph->stop();
     }));
 }
 
-/// The second brick was stale when the file was unlinked, and the first has restarted since.
+/// The second brick was stale when the file was unlinked, and the first has lost it since.
 void write_to_stale_sole_holder(SimGroup& group) {
   const auto graph = group.start_client();
   GroupClient client(*graph, 1);
@@ -261,10 +262,8 @@ void write_to_stale_sole_holder(SimGroup& group) {
   EXPECT_TRUE(client.read(fd));
   EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
   GroupTest::settle();
-  const auto daemon = GroupTest::start_daemon(group);
-  this_fiber::sleep_for(std::chrono::seconds(30));
-  daemon->stop();
   group.stop(0);
+  std::filesystem::remove(group.path(0) + "/.glusterfs/unlink/" + fd->gfid().text());
   group.start(0);
   this_fiber::sleep_for(std::chrono::seconds(10));
   const auto written = client.write(fd, 0, "one");

@@ -3,6 +3,8 @@
 
 #include <fstream>
 
+#include "core/sim_lane.h"
+#include "protocol/brick/deleted_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
@@ -137,11 +139,17 @@ TEST_F(SalvageTest, AnInterruptedRemovalLeavesTheFileAtItsNameOrInSalvage) {
     std::filesystem::rename(handle(gfid), held);
   }
   std::filesystem::remove(path("a"));
-  serve([&] {
+  SimLane lane(1);
+  lane.spawn([&] {
+    ASSERT_TRUE(start(lane));
+    this_fiber::sleep_for(deleted_files::keep_time + std::chrono::minutes(1));  // it may be open
     EXPECT_EQ(kept(), "a");
     lookup(root(), "b");
     EXPECT_EQ(stat_of(path("b")).st_nlink, 2U);
+    stop();
+    lane.stop();
   });
+  lane.run();
 }
 
 TEST_F(SalvageTest, RestoresTheLatestCopyOfAFileThatIsGone) {

@@ -1,5 +1,8 @@
 // Files that were unlinked while open: what finds them, and how heal gives them a name again.
+#include <fstream>
+
 #include "core/sim_lane.h"
+#include "protocol/brick/deleted_files.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {
@@ -181,6 +184,39 @@ TEST_F(UnlinkedTest, AFileThatGetsANameAsItsLastOneGoesLeavesNothing) {
     });
     lane.run();
   }
+}
+
+TEST_F(UnlinkedTest, ACopyThatBlamesAnotherStaysUntilHealDiscardsIt) {
+  SimLane lane(1);
+  lane.spawn([&] {
+    ASSERT_TRUE(start(lane));
+    const Gfid plain = fresh(), blaming = fresh();
+    for (const Gfid& gfid : {plain, blaming}) {
+      Ipc make{.op = deleted_files::create_ipc, .xdata = with_gfid(gfid)};
+      make.xdata.set_int(deleted_files::mode_key, 0644);
+      make.xdata.set_bytes(DictKey("trusted.afr.vol-client-0"), std::string(12, gfid == blaming));
+      must(make);
+      EXPECT_EQ(error_of(make), Errno::exist);
+    }
+    const Ipc discard{.op = deleted_files::discard_ipc, .xdata = with_gfid(blaming)};
+    must(discard);
+    this_fiber::sleep_for(deleted_files::keep_time - std::chrono::minutes(1));
+    EXPECT_TRUE(exists(grave(plain)));
+    this_fiber::sleep_for(std::chrono::minutes(2));
+    EXPECT_FALSE(exists(grave(plain)));
+    EXPECT_TRUE(exists(grave(blaming)));
+    must(discard);
+    EXPECT_TRUE(goes(grave(blaming)));
+    stop();
+    lane.stop();
+  });
+  lane.run();
+}
+
+TEST_F(UnlinkedTest, AStartLeavesTheStateOfOtherTranslators) {
+  const std::string state = brick + "/.glusterfs/unlink/ashlar-state";
+  serve([&] { std::ofstream(state).put('x'); });
+  serve([&] { EXPECT_TRUE(exists(state)); });
 }
 
 TEST_F(UnlinkedTest, ALinkByHealGivesTheNameBack) {
