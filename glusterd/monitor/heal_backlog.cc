@@ -13,9 +13,15 @@ namespace ashlar::glusterd {
 bool is_worth_inspecting(const Volume& volume, const NodeFacts& facts) {
   constexpr std::uint64_t inspected_max = 2000;
   std::uint64_t pending = 0;
-  for (const BrickFacts& one : facts.bricks)
-    if (one.volume == volume.name && one.disk) pending += one.disk->heals_pending;
-  return is_self_heal_compatible(volume) && pending > 0 && pending <= inspected_max;
+  bool has_brick = false;
+  for (const BrickFacts& one : facts.bricks) {
+    if (one.volume != volume.name || !one.disk) continue;
+    has_brick = true;
+    pending += one.disk->heals_pending;
+  }
+  // No index lists an empty brick of a dispersed set, or a deleted file that lacks a copy.
+  const bool may_need_heal = pending > 0 || (has_brick && volume.status == VolumeStatus::started);
+  return is_self_heal_compatible(volume) && may_need_heal && pending <= inspected_max;
 }
 
 std::optional<HealBacklog> inspect_backlog(SelfHeal& self_heal, const Volume& volume) {
