@@ -18,6 +18,11 @@ Result<Void> Healer::restore_deleted(const Call& caller, const InodePtr& inode) 
   const ChildSet sources =
       having - group_.arbiters() - self_accused(found.witnesses, ChangeType::data);
   if (sources.empty()) return Void{};
+  // The brick that has lost the file may have had the only blame against the other.
+  if (ThinArbiter* arbiter = group_.thin_arbiter()) {
+    arbiter->inquire(true);
+    if (arbiter->last_stale().contains(sources)) return Void{};
+  }
   const Iatt& stat = found.seen[sources.front()]->stat;
   if (blame_for_new(group_, call, stat, having, lacking) != having)
     return group_.raise(Errno::notconn, "a brick did not record the blame");
