@@ -115,6 +115,8 @@ constexpr std::array features = {
             }},
     Feature{"trash", &Shape::has_trash, 15,
             [](const Shape& shape) { return !shape.has_write_delegations; }},
+    Feature{"deleted", &Shape::has_deleted_files, 25,
+            [](const Shape& shape) { return uses_model(shape) && !shape.has_bin; }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

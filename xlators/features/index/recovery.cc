@@ -2,8 +2,13 @@
 // it.
 #include "recovery.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "core/mount_identity.h"
 #include "core/reached.h"
+#include "protocol/recovery/clock_jump.h"
+#include "protocol/recovery/dead_brick.h"
 #include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
@@ -15,7 +20,8 @@ namespace {
 /// had not written back when a brick started for the first time.
 constexpr std::int64_t scan_margin_s = 60;
 /// The margin must cover one jump, and the differences of two bricks from the daemon's clock.
-constexpr std::int64_t clock_error_max_s = scan_margin_s / 3;
+constexpr std::int64_t clock_error_max_s = clock_jump::error_max_s;
+static_assert(3 * clock_error_max_s <= scan_margin_s);
 /// The other bricks of the set make a checkpoint within this time.
 constexpr Nanos clock_suspicion_min = std::chrono::minutes(10);
 
@@ -31,21 +37,28 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   if (const Errno opened = offload([&] { return file_.open(settings_.directory); });
       opened != Errno::ok)
     return fail(opened, {}, "cannot open the index directory " + settings_.directory);
-  const std::optional<RecoveryRecord> last = offload([&] { return file_.read(); });
+  std::optional<RecoveryRecord> last = offload([&] { return file_.read(); });
   record_.mount = settings_.mount.empty()
                       ? offload([&] { return mount_identity(settings_.directory); })
                       : settings_.mount;
+  if (last && !last->has_lost_cache(record_.mount) && may_have_missed_error(*last)) {
+    reached("recovery: a brick starts after a write-back error that nothing has recorded");
+    doubt_unsynced_epochs(last->epochs);
+    last->is_stopped = false;
+    last->mount = "lost";
+  }
   const bool is_complete = !last || (last->is_stopped && !last->is_unverified);
   record_.checkpoint_s = is_complete ? lane_.wall_time().sec : last->checkpoint_s;
   has_synced_ = last && is_complete;
-  const bool has_crashed = last && has_lost_cache(*last);
+  const bool has_crashed = last && last->has_lost_cache(record_.mount);
   continue_epochs(last, has_crashed);
   if (has_crashed)
     log_.warning(
-        "the brick did not stop cleanly and its file system has been mounted again: changes that "
-        "were not synced may be lost; on a replicated or dispersed volume, self-heal now compares "
-        "them with the other bricks");
+        "the brick did not stop cleanly and its file system has been mounted again, or a sync of "
+        "it may have failed: changes that were not synced may be lost; on a replicated or "
+        "dispersed volume, self-heal now compares them with the other bricks");
   if (last) {
+    trusted_checkpoint_s_ = last->checkpoint_s;
     record_.is_unverified = last->is_unverified;
     record_.compared = last->compared;
     record_.seconds_left = last->seconds_left;
@@ -54,7 +67,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
     if (last->checkpoint_s - clock_error_max_s > lane_.wall_time().sec)
       suspect_clock("is behind the brick's last checkpoint");
   }
-  known_clock_offset_s_ = clock_offset_s();
+  known_clock_offset_s_ = clock_jump::offset_s(lane_);
   clock_suspected_at_ = lane_.now();
   if (has_crashed) become_unverified();
   store();
@@ -66,12 +79,35 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   return Void{};
 }
 
-/// Epochs do not cover what a killed process of an earlier release has left in the cache, so this
-/// syncs it. Suspends.
-bool Recovery::has_lost_cache(const RecoveryRecord& last) {
-  if (last.has_lost_cache(record_.mount)) return true;
-  if (last.is_stopped || last.epochs.generation != 0) return false;
-  return offload([&] { return file_.sync_file_system(); }) != Errno::ok;
+/// A killed process may have received the error of a file and not recorded it, but a sync of the
+/// file system still reports that error. Suspends.
+bool Recovery::may_have_missed_error(const RecoveryRecord& last) {
+  const std::string& flag = settings_.sync_flag;
+  has_unstored_error_ = !flag.empty() && offload([&] { return ::access(flag.c_str(), F_OK) == 0; });
+  return has_unstored_error_ || (!last.is_stopped && sync_file_system() != Errno::ok);
+}
+
+/// Suspends.
+Errno Recovery::sync_file_system() {
+  set_sync_flag(true);
+  const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  has_unstored_error_ = has_unstored_error_ || synced != Errno::ok;
+  if (!has_unstored_error_) set_sync_flag(false);
+  return synced;
+}
+
+/// Suspends.
+void Recovery::set_sync_flag(bool is_set) {
+  const std::string& flag = settings_.sync_flag;
+  if (flag.empty()) return;
+  const Errno changed = offload([&] {
+    if (!is_set) return ::unlink(flag.c_str()) == 0 || errno == ENOENT ? Errno::ok : last_errno();
+    const Descriptor file(::open(flag.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
+    return file ? Errno::ok : last_errno();
+  });
+  if (changed != Errno::ok)
+    log_.warning("cannot {} {}: {}; check that directory", is_set ? "create" : "remove", flag,
+                 describe(changed));
 }
 
 void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool has_crashed) {
@@ -154,7 +190,7 @@ Result<Void> Recovery::sync() {
                  describe(begun.error()));
   ++record_.epochs.current;
   const bool has_new_epoch = announce_epochs();
-  const Errno synced = offload([&] { return file_.sync_file_system(); }, Priority::low);
+  const Errno synced = sync_file_system();
   if (settings_.on_checkpoint) settings_.on_checkpoint(synced == Errno::ok);
   if (synced == Errno::ok) {
     has_synced_ = true;
@@ -197,9 +233,13 @@ bool Recovery::sync_written_fragments() {
 }
 
 Errno Recovery::store() {
-  const RecoveryRecord record = record_;
+  RecoveryRecord record = record_;
+  const std::int64_t checkpoint_s = record.checkpoint_s;
+  if (trusted_checkpoint_s_)
+    record.checkpoint_s = std::min(record.checkpoint_s, *trusted_checkpoint_s_);
   const Errno stored = offload([&] { return file_.write(record); }, Priority::low);
-  stored_checkpoint_s_ = stored == Errno::ok ? record.checkpoint_s : 0;
+  stored_checkpoint_s_ = stored == Errno::ok ? checkpoint_s : 0;
+  if (stored == Errno::ok && std::exchange(has_unstored_error_, false)) set_sync_flag(false);
   if (std::exchange(is_stored_, stored == Errno::ok) && !is_stored_)
     log_.warning(
         "cannot write {}/recovery: {}; the brick refuses writes to dispersed files until it "
@@ -235,16 +275,21 @@ void Recovery::discard_outdated_record() {
 
 // --- The clock -----------------------------------------------------------------------------------
 
-std::int64_t Recovery::clock_offset_s() const {
-  return lane_.wall_time().sec - std::chrono::floor<std::chrono::seconds>(lane_.now()).count();
-}
-
 /// Must precede each use of a time to delimit changes. The next checkpoint stores the result.
 void Recovery::check_clock() {
-  const std::int64_t jump_s = clock_offset_s() - known_clock_offset_s_;
+  const std::int64_t jump_s = clock_jump::offset_s(lane_) - known_clock_offset_s_;
   if (std::abs(jump_s) <= clock_error_max_s) return;
   known_clock_offset_s_ += jump_s;
   suspect_clock(fmt::format("has jumped by {} s", jump_s));
+}
+
+void Recovery::notice_clock_jump(Nursery& nursery) {
+  if (!is_started_ || nursery.is_closing()) return;
+  check_clock();
+  nursery.spawn([this] {
+    const std::lock_guard turn(mutex_);
+    if (!record_.is_stopped) store();
+  });
 }
 
 void Recovery::suspect_clock(std::string_view reason) {
@@ -262,6 +307,7 @@ void Recovery::compare_clocks(const Dict& request) {
   const std::int64_t daemon_s = request.get_int(recovery_keys::daemon_time).value_or(now_s);
   const bool was_suspect = record_.is_clock_suspect;
   check_clock();
+  trusted_checkpoint_s_.reset();
   if (daemon_s < now_s - clock_error_max_s || daemon_s > now_s + clock_error_max_s)
     suspect_clock("differs from that of a self-heal daemon");
   else if (!record_.is_unverified && lane_.now() - clock_suspected_at_ > clock_suspicion_min)
@@ -310,6 +356,8 @@ Result<DictReply> Recovery::list_changes(const Dict& request) {
                         .cursor = static_cast<std::uint32_t>(cursor),
                         .drops_cache = record_.is_unverified};
   TRY(const ChangedObjects found, find_changes(scan));
+  if (scan.drops_cache && !found.cursor)
+    offload([&] { drop_cached_pages_of_deleted(scan.handles); }, Priority::low);
   std::string gfids;
   for (const Gfid& gfid : found.gfids) gfids.append(gfid.bytes.begin(), gfid.bytes.end());
   DictReply reply;
