@@ -51,6 +51,8 @@ PROGRAMS = {
                     "--sweep 'mkdir d,create d/a,create d/b:rename d/a d/b:client'"),
     # For a fault that random histories do not show.
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
+    "unnoticed-error-tests": ("tests/unit/xlators/cluster/replicate/write_back_test",
+                              "--gtest_filter=*.AReadDoesNotReturn*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),

@@ -1,5 +1,6 @@
 // Replicas and fragments on disks whose write-back or reads fail. This program replaces those system
 // calls, so the failure lies below storage/posix.
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -28,6 +29,8 @@ std::function<void()> on_failure;
 /// The inode number of a file that cannot be read until it has been synced, or 0.
 ino_t unreadable_file = 0;
 bool does_syncfs_fail = false;
+/// The inode numbers of the files whose write-back has failed in the background.
+std::set<ino_t> unnoticed;
 
 ino_t inode_number(int fd) {
   struct stat st{};
@@ -66,6 +69,11 @@ extern "C" {
 }
 [[gnu::visibility("default")]] int fsync(int fd) { return sync_or_fail(fd); }
 [[gnu::visibility("default")]] int fdatasync(int fildes) { return sync_or_fail(fildes); }
+[[gnu::visibility("default")]] int sync_file_range(int fd, off64_t, off64_t, unsigned) {
+  if (unnoticed.erase(inode_number(fd)) == 0) return 0;
+  errno = EIO;
+  return -1;
+}
 [[gnu::visibility("default")]] int syncfs(int /*fd*/) noexcept {
   errno = EIO;
   return does_syncfs_fail ? -1 : 0;
@@ -201,6 +209,20 @@ TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt)
       scene.group.stop(1 - brick);
       settle();
       EXPECT_TRUE(scene.is_read_right()) << "from the healed brick " << brick;
+    });
+}
+
+TEST_F(WriteBackTest, AReadDoesNotReturnWhatAnUnnoticedFailureHasLeft) {
+  for (const std::size_t brick : {0U, 1U})
+    with_each_form([brick](WriteBackScene& scene) {
+      scene.append();
+      scene.fail_next_sync_on(brick);
+      const auto file = failing_files.extract(failing_files.begin());
+      const std::string zeros(std::filesystem::file_size(file.mapped()), '\0');
+      std::ofstream(file.mapped()) << zeros;
+      unnoticed = {file.key()};
+      EXPECT_TRUE(scene.is_read_right()) << brick;
+      unnoticed.clear();
     });
 }
 
