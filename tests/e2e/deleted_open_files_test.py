@@ -78,11 +78,26 @@ def test_the_replica_count_changes_only_if_deleted_files_keep_a_quorum(box):
         assert "lsof +L1" in attempt("add-brick", 3, *new).stderr
         assert attempt("add-brick", 2, new[0]).returncode == 0
         volume.wait_for_bricks(mount, 2)
-        wait_for("the end of heal", lambda: "lsof +L1" in attempt("remove-brick", 1, old).stderr)
+        wait_for("the end of heal", lambda: attempt("remove-brick", 1, old).returncode == 0)
         file.write(b" and more")
         os.fsync(file.fileno())
         assert read_from_bricks(file) == b"data and more"
-    wait_for("the bricks to close the file", lambda: attempt("add-brick", 3, new[1]).returncode == 0)
+
+
+@timeout(300)
+def test_the_replica_count_can_grow_once_a_deleted_file_is_closed(box):
+    volume = Volume.create(box.node())
+    mount = volume.node.mount(volume.node, "vol")
+
+    def attempt():
+        new = (volume.brick_name() + end for end in "23")
+        return volume.node.gluster("volume", "add-brick", "vol", "replica", "3", *new, "force", check=False)
+
+    with open(mount / "scratch", "w+b", buffering=0) as file:
+        os.fsync(file.fileno())
+        os.unlink(mount / "scratch")
+        assert "lsof +L1" in attempt().stderr
+    wait_for("the brick to free the file", lambda: attempt().returncode == 0)
 
 
 @timeout(300)
