@@ -17,7 +17,7 @@ struct HealBacklog {
   std::uint64_t split_brains = 0;
 };
 
-/// Whether this node's bricks list entries of the volume, and few enough to look each one up.
+/// Whether this node has bricks of the volume, and they list few enough entries to look each up.
 bool is_worth_inspecting(const Volume& volume, const NodeFacts& facts);
 
 /// Returns nothing if the daemon does not reply within ten seconds. Suspends.

@@ -135,8 +135,8 @@ std::string_view heal_state_of(Graph& graph, Xlator& group, const Gfid& gfid, bo
   Call call = deleted_files::reaching(heal_tool_call(), is_deleted);
   Getxattr op{.loc = Loc::of(graph.inodes().intern(gfid)), .name_ = std::string(heal_names::info)};
   const Result<Getxattr::Reply> reply = group.fop(call, op);
-  // Skip a file that is gone; the daemon drops it from the index. After any other error the state is
-  // unknown, so the file is listed.
+  // Skip a file that is gone; the daemon drops it from the index. After any other error the state
+  // is unknown, so the file is listed.
   if (!reply) return reply.error() == Errno::noent || reply.error() == Errno::stale ? "" : "heal";
   const std::string_view text = reply->dict.get_text(heal_names::state).value_or("");
   for (const std::string_view state : {"heal", "split-brain", "possibly-healing"})

@@ -102,7 +102,7 @@ class Recovery {
   std::int64_t known_clock_offset_s_ = 0;  ///< As of the start, or of the last jump.
   Nanos clock_suspected_at_{0};
   /// The checkpoint of the previous process, until a daemon has compared this process's clock. A
-  /// clock that is ahead must not date a later one, because a reboot can correct it without a trace.
+  /// clock that is ahead must not date a later one, because a reboot can correct it unnoticed.
   std::optional<std::int64_t> trusted_checkpoint_s_;
 };
 

@@ -114,8 +114,8 @@ class Utime final : public EveryFopXlator<Utime> {
     known = std::max(known, stat.ctime);
   }
 
-  /// Caches recognize new content by its ctime. The bricks take a stamp that is a little too old for
-  /// that of a request which another has overtaken, and would leave the ctime as it is.
+  /// Caches recognize new content by its ctime. The bricks take a stamp that is a little too old
+  /// for that of a request which another has overtaken, and would leave the ctime as it is.
   void follow_later_ctime(Inode& file, FileTime& stamp) {
     auto* known = file.slots().get<LaterCtime>(index());
     if (known == nullptr || stamp > known->time || is_from_slow_clock(stamp, known->time)) return;
