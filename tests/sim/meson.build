@@ -33,7 +33,9 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,away,host,again,clocks,revert,full,kills,appends', '--seeds', '1-5',
     '--expect', 'everything is read while a server is away', '--expect', 'a client dies together with bricks',
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
-    '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed',
+    '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed'])
+test('cluster-sim-appends', cluster_sim, timeout: 300,
+  args: ['--volume', 'disperse3+outages,appends', '--seeds', '5-5',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
