@@ -73,7 +73,7 @@ inline Result<Survey> survey_once(const std::vector<Xlator*>& bricks, const Call
 /// As survey_once(). An unlink or a close that is in progress has reached only some bricks, so a
 /// file counts as lacking a copy only if it still does a moment later. Suspends.
 inline Result<Survey> survey(const std::vector<Xlator*>& bricks, const Call& call) {
-  TRY(const Survey first, survey_once(bricks, call));
+  TRY(Survey first, survey_once(bricks, call));
   if (std::ranges::none_of(first, [](const auto& one) { return one.second.lacks_copy(); }))
     return first;
   this_fiber::sleep_for(std::chrono::milliseconds(250));

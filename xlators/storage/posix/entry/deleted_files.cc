@@ -186,7 +186,7 @@ Result<Void> Posix::create_deleted(const Call& call, const Gfid& gfid, Dict xatt
   const std::lock_guard turn(made.object.names);
   const Creation creation{*brick_, *settings_, log_, call, xattrs, gfid, Gfid::root(), "deleted"};
   struct stat st{};
-  TRY_VOID(offload_brief([&]() -> Result<Void> {
+  const auto create = [&]() -> Result<Void> {
     if (const Errno found = brick_->file(gfid).stat(st); found != Errno::noent)
       return fail(found == Errno::ok ? Errno::exist : found, name());
     const int at = brick_->unlink_dir();
@@ -204,7 +204,8 @@ Result<Void> Posix::create_deleted(const Call& call, const Gfid& gfid, Dict xatt
       return fail(last_errno(), name());
     undo.keep();
     return Void{};
-  }));
+  };
+  TRY_VOID(offload_brief(create));
   made.made(st);
   set_dying(made.object);
   made.object.is_unlinked = true;
