@@ -87,6 +87,7 @@ inline constexpr std::string_view volume_s3_disable = "volume-s3-disable";
 inline constexpr std::string_view volume_s3_status = "volume-s3-status";
 inline constexpr std::string_view volume_s3_node = "volume-s3-node";
 inline constexpr std::string_view volume_s3_add_key = "volume-s3-add-key";
+inline constexpr std::string_view volume_s3_import_key = "volume-s3-import-key";
 inline constexpr std::string_view volume_s3_remove_key = "volume-s3-remove-key";
 inline constexpr std::string_view volume_s3_list_keys = "volume-s3-list-keys";
 inline constexpr std::string_view volume_provisioner_add = "volume-provisioner-add";

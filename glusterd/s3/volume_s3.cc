@@ -79,8 +79,8 @@ Outcome<std::uint32_t> s3_identity_of(const Json& value) {
   return refuse(fmt::format("a uid or gid must be a number from 0 to {}", UINT32_MAX - 1));
 }
 
-Outcome<Json> add_s3_key(Services& services, const Fields& fields) {
-  constexpr std::size_t id_digits = 20, secret_digits = 40;
+/// Returns the command for a key that has no ID and no secret yet.
+Outcome<AddS3Key> describe_s3_key(const Fields& fields) {
   AddS3Key command;
   s3::AccessKey& key = command.key;
   TRY(command.volume, fields.text("volname"));
@@ -95,11 +95,31 @@ Outcome<Json> add_s3_key(Services& services, const Fields& fields) {
   }
   TRY(key.may_create_buckets, fields.boolean("create_buckets"));
   TRY(key.is_read_only, fields.boolean("read_only"));
+  return command;
+}
+
+Outcome<Json> add_s3_key(Services& services, const Fields& fields) {
+  constexpr std::size_t id_digits = 20, secret_digits = 40;
+  TRY(AddS3Key command, describe_s3_key(fields));
+  s3::AccessKey& key = command.key;
   key.id = make_secret().substr(0, id_digits);
   for (char& digit : key.id) digit = static_cast<char>(std::toupper(digit));
   key.secret = make_secret().substr(0, secret_digits);
   TRY_VOID(services.cluster.commit(command));
   return Json{{"access_key", key.id}, {"secret_key", key.secret}};
+}
+
+// No message quotes the input, because the two lines may have been swapped.
+Outcome<Json> import_s3_key(Services& services, const Fields& fields) {
+  TRY(AddS3Key command, describe_s3_key(fields));
+  TRY(command.key.id, fields.text("access_key"));
+  TRY(command.key.secret, fields.text("secret_key"));
+  if (!s3::is_importable_id(command.key.id))
+    return refuse("the first line must be an access key of 3 to 128 letters, digits and . _ @ -");
+  if (!s3::is_importable_secret(command.key.secret))
+    return refuse("the second line must be a secret key of 8 to 128 printable ASCII characters");
+  TRY_VOID(services.cluster.commit(command));
+  return Json{{"note", ""}};
 }
 
 Outcome<Json> remove_s3_key(Services& services, const Fields& fields) {
@@ -171,6 +191,7 @@ OperationGroups S3Gateways::operations() const {
       {cli_protocol::op::volume_s3_enable, enable_s3, Access::change, true},
       {cli_protocol::op::volume_s3_disable, disable_s3, Access::change, true},
       {cli_protocol::op::volume_s3_add_key, add_s3_key, Access::change, true},
+      {cli_protocol::op::volume_s3_import_key, import_s3_key, Access::change, true},
       {cli_protocol::op::volume_s3_remove_key, remove_s3_key, Access::change, true},
       {cli_protocol::op::volume_s3_list_keys, list_s3_keys, Access::inspect, false},
       {cli_protocol::op::volume_s3_status, s3_status, Access::inspect, false},

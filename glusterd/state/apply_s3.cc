@@ -78,7 +78,8 @@ Outcome<Change> apply_command(ClusterState& state, const AddS3Key& command) {
                     "remove that key first",
                     command.volume, command.key.name));
   if (std::ranges::count(gateway.keys, command.key.id, &s3::AccessKey::id) > 0)
-    return refuse("the generated access key is already in use; run the command again");
+    return refuse(fmt::format(
+        "another key has this access key; see 'gluster volume s3 {} key list'", command.volume));
   if (gateway.keys.size() >= S3Gateway::keys_max)
     return refuse(fmt::format("a volume can have at most {} keys; remove one that is unused",
                               S3Gateway::keys_max));

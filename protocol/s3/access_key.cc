@@ -13,6 +13,9 @@ namespace ashlar::s3 {
 namespace {
 
 constexpr std::string_view create_buckets_flag = "create-buckets", read_only_flag = "read-only";
+/// The characters besides letters and digits that need no escape.
+constexpr std::string_view id_signs = "._@-", secret_signs = "+/";
+constexpr std::size_t imported_bytes_max = 128;
 
 bool is_letter_or_digit(char c) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
@@ -43,16 +46,45 @@ std::optional<std::uint32_t> parse_id(std::string_view text) {
   return id;
 }
 
+bool is_printable(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+std::string escape_secret(std::string_view secret) {
+  std::string text;
+  for (const char c : secret) {
+    if (is_letter_or_digit(c) || secret_signs.contains(c))
+      text += c;
+    else
+      text += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return text;
+}
+
+std::optional<std::string> parse_secret(std::string_view text) {
+  std::string secret;
+  for (std::string_view rest = text; !rest.empty();) {
+    auto byte = static_cast<unsigned char>(rest.front());
+    const bool is_escaped = byte == '%' && rest.size() >= 3;
+    if (is_escaped) std::from_chars(rest.data() + 1, rest.data() + 3, byte, 16);
+    secret += static_cast<char>(byte);
+    rest.remove_prefix(is_escaped ? 3 : 1);
+  }
+  // The comparison refuses every malformed escape.
+  if (secret.empty() || !is_printable(secret) || escape_secret(secret) != text) return std::nullopt;
+  return secret;
+}
+
 std::optional<AccessKey> parse_key(std::string_view text) {
   const std::vector<std::string_view> fields = fields_of(text, ':');
-  if (fields.size() != 7 || !is_key_name(fields[0]) || !is_word(fields[1], "") ||
-      !is_word(fields[2], "+/"))
+  if (fields.size() != 7 || !is_key_name(fields[0]) || !is_word(fields[1], id_signs))
     return std::nullopt;
+  std::optional<std::string> secret = parse_secret(fields[2]);
   const std::optional<std::uint32_t> uid = parse_id(fields[3]), gid = parse_id(fields[4]);
-  if (!uid || !gid) return std::nullopt;
+  if (!secret || !uid || !gid) return std::nullopt;
   AccessKey key{.name = std::string(fields[0]),
                 .id = std::string(fields[1]),
-                .secret = std::string(fields[2]),
+                .secret = *std::move(secret),
                 .uid = *uid,
                 .gid = *gid};
   for (const std::string_view field : fields_of(fields[5], '+')) {
@@ -74,15 +106,27 @@ bool is_key_name(std::string_view text) {
          text.size() <= AccessKey::name_bytes_max;
 }
 
+bool is_importable_id(std::string_view text) {
+  return is_word(text, id_signs) && text.size() >= 3 && text.size() <= imported_bytes_max;
+}
+
+bool is_importable_secret(std::string_view text) {
+  return is_printable(text) && text.size() >= 8 && text.size() <= imported_bytes_max;
+}
+
+bool has_generated_form(const AccessKey& key) {
+  return is_word(key.id, "") && is_word(key.secret, secret_signs);
+}
+
 std::string format_access_keys(std::span<const AccessKey> keys) {
   std::string text;
   for (const AccessKey& key : keys) {
     std::vector<std::string_view> flags;
     if (key.may_create_buckets) flags.push_back(create_buckets_flag);
     if (key.is_read_only) flags.push_back(read_only_flag);
-    text +=
-        fmt::format("{}{}:{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", key.name, key.id, key.secret,
-                    key.uid, key.gid, fmt::join(key.groups, "+"), fmt::join(flags, "+"));
+    text += fmt::format("{}{}:{}:{}:{}:{}:{}:{}", text.empty() ? "" : ",", key.name, key.id,
+                        escape_secret(key.secret), key.uid, key.gid, fmt::join(key.groups, "+"),
+                        fmt::join(flags, "+"));
   }
   return text;
 }

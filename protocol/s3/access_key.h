@@ -21,8 +21,8 @@ struct AccessKey {
   static constexpr std::size_t name_bytes_max = 64, groups_max = 256;
 
   std::string name;    ///< Chosen by the administrator; see is_key_name().
-  std::string id;      ///< What S3 calls the access key ID. Letters and digits.
-  std::string secret;  ///< Letters, digits, '+' and '/'.
+  std::string id;      ///< What S3 calls the access key ID: letters, digits and "._@-".
+  std::string secret;  ///< Printable ASCII characters.
   std::uint32_t uid = 0, gid = 0;
   std::vector<std::uint32_t> groups = {};
   bool may_create_buckets = false;  ///< Even without write permission on the volume's root.
@@ -35,8 +35,17 @@ struct AccessKey {
 /// begins with a letter or a digit.
 bool is_key_name(std::string_view text);
 
+/// Whether an administrator may import this ID: it has 3 to 128 letters, digits and "._@-".
+bool is_importable_id(std::string_view text);
+/// Whether an administrator may import this secret: it has 8 to 128 printable ASCII characters.
+bool is_importable_secret(std::string_view text);
+/// Whether the ID and the secret have only the characters of generated ones. Releases up to 0.4.0
+/// accept no others.
+bool has_generated_form(const AccessKey& key);
+
 /// Returns the keys separated by commas, each as NAME:ID:SECRET:UID:GID:GROUPS:FLAGS. The elements
 /// of GROUPS and FLAGS are separated by '+', and the flags are "create-buckets" and "read-only".
+/// SECRET is percent-encoded, except for letters, digits, '+' and '/'.
 /// For example: alice:AK1:secret:1000:1000:20+30:create-buckets,bob:AK2:secret:1001:1001::
 std::string format_access_keys(std::span<const AccessKey> keys);
 

@@ -5,7 +5,7 @@ import os
 from lib import product
 from lib.case import Inapplicable, Skipped
 
-CURRENT_POOL_VERSION = 6
+CURRENT_POOL_VERSION = 7
 
 
 def previous_release():
@@ -65,11 +65,20 @@ def try_rename(node):
     return node.gluster("peer", "rename", alias, address, check=False)
 
 
+def try_key_import(node, volume_name):
+    """Imports a new S3 key with characters that a generated one lacks."""
+    name = f"imported-{os.urandom(4).hex()}"
+    return node.gluster("volume", "s3", volume_name, "key", "add", name, "uid", "1", "gid", "1", "import",
+                        stdin=f"{name}\nan old secret\n", check=False)
+
+
 def try_newer_command(node, volume_name):
     """Runs a command that needs the pool version after that of the previous release, or else the current one."""
     if previous_pool_version() == 1:
         return node.gluster("volume", "reset", volume_name, "storage.linux-aio", check=False)
-    if previous_pool_version() >= 5:
+    if previous_pool_version() >= 6:
+        return try_key_import(node, volume_name)
+    if previous_pool_version() == 5:
         return try_rename(node)
     if previous_pool_version() == 4:
         stored = node.gluster("volume", "set", volume_name, "user.owner", "anna", check=False)

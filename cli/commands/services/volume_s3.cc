@@ -15,6 +15,7 @@
 #include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
+#include "cli/shell/session.h"
 
 namespace ashlar::cli {
 namespace {
@@ -41,8 +42,21 @@ std::expected<std::vector<std::int64_t>, Refusal> parse_s3_groups(std::string_vi
   return groups;
 }
 
+/// The pair comes from standard input, because other users can read a command line.
+Parsed import_s3_key(Session& session, Json fields) {
+  for (const auto& [name, prompt] :
+       {std::pair("access_key", "Access key: "), {"secret_key", "Secret key: "}}) {
+    const auto line = session.console().ask(session.is_interactive() ? prompt : "");
+    if (!line)
+      return std::unexpected(Refusal::failure(
+          "import needs two lines on standard input: the access key, and then its secret key"));
+    fields[name] = *line;
+  }
+  return request(op::volume_s3_import_key, std::move(fields));
+}
+
 /// args  NAME uid UID gid GID, followed by the optional words in any order
-Parsed parse_s3_key(const std::string& volume, Args args) {
+Parsed parse_s3_key(Session& session, const std::string& volume, Args args) {
   if (args.size() < 5 || args[1] != "uid" || args[3] != "gid")
     return std::unexpected(Refusal::usage());
   const auto uid = parse_count(args[2], s3_id_max), gid = parse_count(args[4], s3_id_max);
@@ -50,8 +64,11 @@ Parsed parse_s3_key(const std::string& volume, Args args) {
   if (!gid) return refuse_s3_id("gid", args[4]);
   Json fields = {{"volname", volume}, {"name", args[0]},         {"uid", *uid},
                  {"gid", *gid},       {"create_buckets", false}, {"read_only", false}};
+  bool imports = false;
   for (std::size_t i = 5; i < args.size(); ++i) {
-    if (args[i] == "create-buckets") {
+    if (args[i] == "import") {
+      imports = true;
+    } else if (args[i] == "create-buckets") {
       fields["create_buckets"] = true;
     } else if (args[i] == "read-only") {
       fields["read_only"] = true;
@@ -63,10 +80,11 @@ Parsed parse_s3_key(const std::string& volume, Args args) {
       return std::unexpected(Refusal::usage());
     }
   }
+  if (imports) return import_s3_key(session, std::move(fields));
   return request(op::volume_s3_add_key, std::move(fields));
 }
 
-Parsed parse_s3(Session&, Args args) {
+Parsed parse_s3(Session& session, Args args) {
   const auto begins = [&](std::initializer_list<std::string_view> words) {
     return args.size() > words.size() && std::equal(words.begin(), words.end(), args.begin() + 1);
   };
@@ -87,7 +105,7 @@ Parsed parse_s3(Session&, Args args) {
     return request(op::volume_s3_list_keys, {{"volname", args[0]}});
   if (count == 4 && begins({"key", "remove"}))
     return request(op::volume_s3_remove_key, {{"volname", args[0]}, {"name", args[3]}});
-  if (begins({"key", "add"})) return parse_s3_key(args[0], args.subspan(3));
+  if (begins({"key", "add"})) return parse_s3_key(session, args[0], args.subspan(3));
   return std::unexpected(Refusal::usage());
 }
 

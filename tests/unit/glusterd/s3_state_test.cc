@@ -51,9 +51,16 @@ TEST_F(S3State, KeysStayWhileTheGatewayIsDisabledAndThePortBecomesFree) {
 
 TEST_F(S3State, AKeyThatTheGatewayCannotParseIsRefused) {
   AddS3Key command = add_key("anna");
-  command.key.secret = "a,b";
+  command.key.secret = "a\nb";
   EXPECT_FALSE(state_.apply(command));
   EXPECT_TRUE(state_.settings.s3_gateways.empty());
+}
+
+TEST_F(S3State, AKeyThatEarlierReleasesCannotParseNeedsPoolVersion7) {
+  AddS3Key command = add_key("anna");
+  EXPECT_EQ(required_pool_version(command), 4U);
+  command.key.secret = "a,b";
+  EXPECT_EQ(required_pool_version(command), 7U);
 }
 
 TEST_F(S3State, ANewVolumeDropsTheKeysThatACrashLeftOfADeletedOne) {

@@ -26,6 +26,14 @@ TEST(S3AccessKeys, SurviveFormattingAndParsing) {
   EXPECT_TRUE(parse_access_keys("").value().empty());
 }
 
+TEST(S3AccessKeys, AnImportedSecretIsEscaped) {
+  const std::vector<AccessKey> keys = {{.name = "a", .id = "old-user", .secret = " #:,%41"}};
+  EXPECT_EQ(format_access_keys(keys), "a:old-user:%20%23%3A%2C%2541:0:0::");
+  EXPECT_TRUE(parse_access_keys(format_access_keys(keys)).value() == keys);
+  for (const char* text : {"a:A:%:1:1::", "a:A:%2:1:1::", "a:A:%2x:1:1::", "a:A:%0A:1:1::"})
+    EXPECT_FALSE(parse_access_keys(text)) << text;
+}
+
 TEST(S3AccessKeys, AMalformedKeyIsRefusedWithoutQuotingItsSecret) {
   for (const char* text :
        {"a:A:hidden:1:1:", "a:A:hidden:1:1:::", "-a:A:hidden:1:1::", "a::hidden:1:1::",

@@ -23,6 +23,6 @@ shared_module('s3', 'gateway.cc', 'server.cc',
   'operations/buckets.cc', 'operations/copy_object.cc', 'operations/cross_origin.cc', 'operations/delete_objects.cc',
   'operations/dispatch.cc', 'operations/exchange.cc', 'operations/fixed_answers.cc', 'operations/get_object.cc',
   'operations/list_objects.cc', 'operations/multipart.cc', 'operations/put_object.cc', 'operations/tagging.cc',
-  'operations/unsupported.cc',
+  'operations/unsupported.cc', 'operations/object_attributes.cc',
   name_prefix: '', dependencies: s3_store_dep, cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   override_options: jumbo, install: true, install_dir: xlator_dir / 'protocol')

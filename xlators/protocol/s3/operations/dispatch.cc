@@ -45,6 +45,7 @@ constexpr Route routes[] = {
     {"CopyObject", "PUT", Target::object, "", copy_object,
      has_copy_source | has_document | is_upload},
     {"DeleteObject", "DELETE", Target::object, "", delete_object},
+    {"GetObjectAttributes", "GET", Target::object, "attributes", get_object_attributes, is_public},
     {"GetObjectAcl", "GET", Target::object, "acl", get_acl},
     {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document},
     {"GetObjectTagging", "GET", Target::object, "tagging", get_tagging},

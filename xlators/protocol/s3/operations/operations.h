@@ -43,6 +43,9 @@ Result<Void> list_multipart_uploads(Exchange& exchange);
 // get_object.cc, for GET and HEAD
 Result<Void> get_object(Exchange& exchange);
 
+// object_attributes.cc
+Result<Void> get_object_attributes(Exchange& exchange);
+
 // put_object.cc
 Result<Void> put_object(Exchange& exchange);
 Result<Void> post_object(Exchange& exchange);

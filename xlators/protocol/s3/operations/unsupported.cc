@@ -28,7 +28,7 @@ constexpr Subresource subresources[] = {
     {"analytics", "analytics"},
     {"annotation", "annotations"},
     {"append", "appends"},
-    {"attributes", "GetObjectAttributes"},
+    {"attributes"},
     {"cors"},
     {"delete"},
     {"encryption", "server-side encryption", "ServerSideEncryptionConfigurationNotFoundError"},
