@@ -11,7 +11,12 @@ inline constexpr KeyName tags{"user.ashlar.s3.tags"};
 inline constexpr KeyName cors{"user.ashlar.s3.cors"};
 /// On a directory that the gateway removes when it becomes empty.
 inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
+/// On a bucket that may have settings. Requests for other buckets do not look for them.
+inline constexpr KeyName configured{"user.ashlar.s3.configured"};
 }  // namespace xattrs
+
+/// The gateway's own directory in a bucket. No key has this name as a component.
+inline constexpr std::string_view own_directory_name = ".ashlar-s3";
 
 /// The domain of the entry locks on keys and on multipart uploads.
 inline constexpr const char* lock_domain = "ashlar.s3";

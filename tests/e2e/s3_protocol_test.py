@@ -183,7 +183,7 @@ def check_failed_uploads(client):
 
 
 def check_unsupported_requests(client):
-    for method, path, name in (("PUT", "/empty", "policy"), ("DELETE", "/empty", "inventory"),
+    for method, path, name in (("PUT", "/empty", "website"), ("DELETE", "/empty", "inventory"),
                                ("PUT", "/bucket/d/key", "legal-hold"), ("PUT", "/bucket/d/key", "acl"),
                                ("PUT", "/bucket", "versioning"), ("GET", "/bucket/d/key", "torrent")):
         refused(client, 501, "NotImplemented", method, path, query={name: ""})

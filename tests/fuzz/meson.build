@@ -16,6 +16,7 @@ fuzz_targets = {
   's3_chunked_fuzz': [s3_formats_dep],
   's3_form_fuzz': [s3_formats_dep],
   's3_http_fuzz': [s3_formats_dep],
+  's3_policy_fuzz': [s3_formats_dep],
   's3_records_fuzz': [s3_formats_dep],
   'units_fuzz': [core_dep],
   'volfile_fuzz': [volfiles_dep],

@@ -11,6 +11,7 @@ import subprocess
 from pathlib import Path
 
 from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
+                 s3_policies,
                  snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
@@ -285,6 +286,32 @@ class S3Gateway(Feature):
         assert (site.writer / "objects/before/the event").read_bytes() == data
 
 
+class S3Bucket(Feature):
+    """A feature of the gateway, which uses a bucket and a key of its own."""
+
+    needs = ("s3",)
+
+    def create_bucket(self, site, name, headers=None):
+        self.gateway, self.bucket = s3.Gateway(site.volume), f"/{name}"
+        self.client = self.gateway.client(self.gateway.add_key(name, workload.ANNA, "create-buckets"))
+        self.client.put(self.bucket, headers=headers)
+
+
+class S3Policies(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "policies")
+        self.guest = self.gateway.client(self.gateway.add_key("guest", 4000))
+        allowed = s3_policies.statement("Allow", "guest", "PutObject GetObject", "policies/open/*")
+        s3_policies.set_policy(self.client, self.bucket, allowed)
+        self.guest.put("/policies/open/before", b"before")
+
+    def check(self, site):
+        assert self.guest.get("/policies/open/before") == b"before"
+        self.guest.put("/policies/open/after", b"after")
+        self.guest.expect(403, "PUT", "/policies/closed", b"after")
+        self.guest.expect(403, "DELETE", "/policies/open/before")
+
+
 class Provisioner(Feature):
     needs = ("quota",)
 
@@ -519,6 +546,7 @@ FEATURES = {
     "read-delegations": ReadDelegations,
     "write-delegations": WriteDelegations,
     "s3": S3Gateway,
+    "s3-policies": S3Policies,
     "provisioner": Provisioner,
     "relay": RelayedWrites,
     "restart": ClientRestart,

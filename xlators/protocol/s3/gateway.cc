@@ -10,6 +10,7 @@
 #include "core/files.h"
 #include "core/units.h"
 #include "core/xlator.h"
+#include "protocol/s3/bucket_settings.h"
 #include "xlators/protocol/s3/server.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -20,7 +21,7 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false, encrypted = false;
+    bool worm = false, encrypted = false, older_nodes = false;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -37,6 +38,8 @@ class Gateway final : public Xlator {
             "The access keys with their secrets and identities"),
         key("worm", &Options::worm, "The volume has features.worm, so uploads are refused"),
         key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
+        key("older-nodes", &Options::older_nodes,
+            "Some nodes would ignore the settings of buckets, so none can be stored"),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -85,7 +88,9 @@ class Gateway final : public Xlator {
   using Xlator::fop;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
     if (op.op != status_ipc) return next(call, op);
-    return Ipc::Reply{.xdata = server_.status().encode()};
+    Ipc::Reply reply{.xdata = server_.status().encode()};
+    reply.xdata.set_int(DictKey(bucket_settings::status_key), 1);
+    return reply;
   }
 
   void dump(StateDump& out) const override {
@@ -108,6 +113,7 @@ class Gateway final : public Xlator {
     Settings settings{.domain = lowercase(options.domain)};
     settings.is_worm = options.worm;
     settings.is_encrypted = options.encrypted;
+    settings.has_older_nodes = options.older_nodes;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))
       settings.public_buckets.emplace_back(bucket);

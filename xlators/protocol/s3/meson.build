@@ -8,6 +8,7 @@ s3_formats_lib = static_library('s3-formats', 'errors.cc',
   'http/request_reader.cc', 'http/response.cc', 'http/source.cc',
   'model/conditions.cc', 'model/content_types.cc', 'model/cors.cc', 'model/metadata.cc', 'model/names.cc',
   'model/request.cc', 'model/tags.cc', 'model/upload_records.cc',
+  'model/bucket_settings.cc', 'policy/actions.cc', 'policy/bucket_policy.cc', 'policy/patterns.cc', 'policy/policy_parser.cc',
   'text/dates.cc', 'text/encoding.cc', 'text/fields.cc', 'text/xml_reader.cc', 'text/xml_writer.cc', 'http/shared_limit.cc',
   dependencies: s3_formats_deps, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_formats_dep = declare_dependency(link_with: s3_formats_lib, dependencies: s3_formats_deps)
@@ -16,6 +17,7 @@ s3_store_lib = static_library('s3-store',
   'listing/continuation.cc', 'listing/directory_reader.cc', 'listing/sorted_names.cc', 'listing/walk.cc',
   'store/bucket.cc', 'store/completion.cc', 'store/files.cc', 'store/new_object.cc', 'store/part_writer.cc',
   'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc', 'store/visibility.cc',
+  'store/settings_file.cc',
   dependencies: s3_formats_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_store_dep = declare_dependency(link_with: s3_store_lib, dependencies: s3_formats_dep)
 
@@ -24,5 +26,6 @@ shared_module('s3', 'gateway.cc', 'server.cc',
   'operations/dispatch.cc', 'operations/exchange.cc', 'operations/fixed_answers.cc', 'operations/get_object.cc',
   'operations/list_objects.cc', 'operations/multipart.cc', 'operations/put_object.cc', 'operations/tagging.cc',
   'operations/unsupported.cc', 'operations/object_attributes.cc',
+  'operations/permissions.cc', 'operations/policies.cc', 'operations/upload_steps.cc',
   name_prefix: '', dependencies: s3_store_dep, cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   override_options: jumbo, install: true, install_dir: xlator_dir / 'protocol')

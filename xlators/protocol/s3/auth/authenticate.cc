@@ -221,12 +221,17 @@ Result<Authentication> authenticate(Request& request, std::span<const AccessKey>
                 "The Authorization header must have a signature of version 4 or 2.");
 }
 
+bool is_signed_form(const Fields& fields) {
+  return fields.has("policy") || fields.has("x-amz-credential") || fields.has("x-amz-signature") ||
+         fields.has("awsaccesskeyid") || fields.has("signature");
+}
+
 Result<const AccessKey*> authenticate_form(const Fields& fields, std::span<const AccessKey> keys) {
   const bool is_v4 = fields.has("x-amz-credential") || fields.has("x-amz-signature");
   const auto identity = fields.find(is_v4 ? "x-amz-credential" : "awsaccesskeyid");
   const auto signature = fields.find(is_v4 ? "x-amz-signature" : "signature");
   const auto policy = fields.find("policy");
-  if (!identity && !signature && !policy)
+  if (!is_signed_form(fields))
     return refuse(codes::access_denied, "An upload from a form needs a signed policy.");
   if (!identity || !signature || !policy ||
       (is_v4 && fields.get("x-amz-algorithm") != v4_algorithm))

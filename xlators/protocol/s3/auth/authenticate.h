@@ -25,6 +25,8 @@ struct Authentication {
 Result<Authentication> authenticate(Request& request, std::span<const AccessKey> keys,
                                     std::int64_t now_s);
 
+/// Whether the form has a policy, or any part of a signature. `fields` has lowercase names.
+bool is_signed_form(const Fields& fields);
 /// Verifies the signature of a form's policy. `fields` has lowercase names.
 /// errors  AccessDenied: the form is not signed · InvalidArgument: a field is missing · as above
 Result<const AccessKey*> authenticate_form(const Fields& fields, std::span<const AccessKey> keys);

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "protocol/s3/stored_names.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -15,8 +16,8 @@ constexpr std::size_t temporary_suffix_bytes = std::string_view(".s3p-").size() 
 }  // namespace
 
 bool is_key_component(std::string_view name) {
-  return !name.empty() && name != "." && name != ".." && !name.contains('\0') &&
-         utf8_length(name) && temporary_kind(name) == Temporary::none;
+  return !name.empty() && name != "." && name != ".." && name != own_directory_name &&
+         !name.contains('\0') && utf8_length(name) && temporary_kind(name) == Temporary::none;
 }
 
 Result<Key> Key::parse(std::string_view text) {
@@ -31,7 +32,7 @@ Result<Key> Key::parse(std::string_view text) {
     if (!is_key_component(component))
       return refuse(codes::invalid_argument,
                     "A key must be a path in UTF-8 without NUL. No component may be empty, '.', "
-                    "'..' or the name of a temporary file.");
+                    "'..', '.ashlar-s3' or the name of a temporary file.");
     key.parents_.emplace_back(component);
   }
   key.name_ = std::move(key.parents_.back());

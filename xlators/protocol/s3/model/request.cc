@@ -78,7 +78,9 @@ Result<CopySource> CopySource::parse(std::string_view header) {
     return refuse(codes::invalid_argument,
                   "x-amz-copy-source must have the form BUCKET/KEY, and be percent-encoded.");
   TRY_VOID(check_version_id(query->find("versionId")));
-  return CopySource{.bucket = std::string(bucket), .key = std::string(key)};
+  CopySource source{.bucket = std::string(bucket), .key = std::string(key)};
+  if (const auto id = query->find("versionId")) source.version_id = *id;
+  return source;
 }
 
 Result<Void> check_version_id(std::optional<std::string_view> id) {

@@ -26,6 +26,7 @@ struct Request {
 /// The object that x-amz-copy-source names.
 struct CopySource {
   std::string bucket, key;
+  std::optional<std::string> version_id;
 
   /// errors  InvalidArgument
   static Result<CopySource> parse(std::string_view header);

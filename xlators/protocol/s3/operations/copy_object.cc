@@ -4,32 +4,42 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
+#include "xlators/protocol/s3/operations/upload_steps.h"
 #include "xlators/protocol/s3/store/new_object.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
 namespace {
 
-Result<OpenObject> open_copy_source(const Exchange& exchange, const CopySource& name) {
+struct OpenSource : OpenObject {
+  Files files;  ///< With the identity that the request has in the source's bucket.
+};
+
+Result<OpenSource> open_copy_source(const Exchange& exchange, const CopySource& name) {
   const Fields& headers = exchange.request.headers;
   if (!exchange.document.empty())
     return refuse(codes::invalid_request, "A copy must not have a body.");
-  TRY(const Bucket bucket, Bucket::find(exchange.files(), name.bucket));
+  TRY(Bucket bucket, Bucket::find(exchange.files(), name.bucket));
   TRY_VOID(check_expected_owner(bucket, headers.find("x-amz-source-expected-bucket-owner")));
+  TRY(bucket, load_settings(bucket));
+  TRY(bucket,
+      authorize(exchange, bucket, name.version_id ? "GetObjectVersion" : "GetObject", name.key));
   TRY(OpenObject source, bucket.open_object(name.key, true));
   if (evaluate_read_conditions(headers, "x-amz-copy-source-", source.metadata) !=
       ReadVerdict::proceed)
     return condition_failed();
-  return source;
+  return OpenSource{std::move(source), bucket.files()};
 }
 
-Result<ContentDigests> copy_data(const Exchange& exchange, const OpenObject& source,
+Result<ContentDigests> copy_data(const Exchange& exchange, const OpenSource& source,
                                  ByteRange range, const BlockWriter& write,
                                  const ChecksumKind* kind) {
   ContentHasher hasher(kind);
   TRY_VOID(
-      transfer(file_blocks(exchange.budget(), exchange.files(), source.fd, range), &hasher, write));
+      transfer(file_blocks(exchange.budget(), source.files, source.fd, range), &hasher, write));
   return hasher.finish();
 }
 
@@ -78,8 +88,9 @@ Result<Void> copy_object(Exchange& exchange) {
     return refuse(codes::invalid_argument, "Only UploadPartCopy takes x-amz-copy-source-range.");
   TRY(const bool replaces_headers, is_replaced(request.headers, "x-amz-metadata-directive"));
   TRY(const ChecksumKind* kind, requested_checksum_kind(request.headers));
-  TRY(const OpenObject source, open_copy_source(exchange, name));
+  TRY(const OpenSource source, open_copy_source(exchange, name));
   TRY(NewObject object, describe_copy(exchange, name, source, replaces_headers));
+  TRY_VOID(admit_upload(exchange, bucket, key, object));
   const bool is_onto_itself = name.bucket == request.bucket && name.key == request.key;
   if (kind == nullptr) kind = source.metadata.checksum.kind;
   const bool keeps_data = is_onto_itself && kind == source.metadata.checksum.kind;
@@ -111,7 +122,7 @@ Result<Void> upload_part_copy(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const std::uint64_t number, part_number_of(request));
   TRY(const CopySource name, CopySource::parse(request.headers.get("x-amz-copy-source")));
-  TRY(const OpenObject source, open_copy_source(exchange, name));
+  TRY(const OpenSource source, open_copy_source(exchange, name));
   ByteRange range{0, source.metadata.size};
   if (const auto header = request.headers.find("x-amz-copy-source-range")) {
     TRY(range, parse_copy_range(*header, source.metadata.size));

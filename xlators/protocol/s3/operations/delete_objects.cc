@@ -1,9 +1,10 @@
 // DeleteObject and DeleteObjects.
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/store/removal.h"
 #include "xlators/protocol/s3/text/encoding.h"
 #include "xlators/protocol/s3/text/xml_reader.h"
@@ -11,7 +12,8 @@
 namespace ashlar::s3 {
 namespace {
 
-using PathSet = std::set<std::vector<std::string>>;
+/// The paths that may need pruning, each with the identity of a deletion below it.
+using PathSet = std::map<std::vector<std::string>, Bucket>;
 
 /// A key that cannot exist counts as deleted.
 /// emptied  gets the path that may need pruning
@@ -20,12 +22,17 @@ Result<Absence> delete_key(const Bucket& bucket, std::string_view text,
   const Result<Key> key = Key::parse(text);
   if (!key) return Absence::durable;
   TRY(const Absence absence, remove_object(bucket, *key, condition));
-  emptied.insert(prune_path(*key));
+  emptied.emplace(prune_path(*key), bucket);
   return absence;
 }
 
-Result<Absence> delete_listed(const Bucket& bucket, const XmlElement& object, PathSet& emptied) {
-  TRY_VOID(check_version_id(object.text_of("VersionId")));
+Result<Absence> delete_listed(const Exchange& exchange, const Bucket& found,
+                              const XmlElement& object, PathSet& emptied) {
+  const std::optional<std::string_view> version_id = object.text_of("VersionId");
+  TRY_VOID(check_version_id(version_id));
+  TRY(const Bucket bucket,
+      authorize(exchange, found, version_id ? "DeleteObjectVersion" : "DeleteObject",
+                *object.text_of("Key")));
   TRY(const DeleteCondition condition,
       DeleteCondition::parse(object.text_of("ETag"), object.text_of("Size"),
                              object.text_of("LastModifiedTime")));
@@ -67,23 +74,23 @@ Result<Void> delete_object(Exchange& exchange) {
                              headers.find("x-amz-if-match-last-modified-time")));
   PathSet emptied;
   TRY(const Absence absence, delete_key(bucket, exchange.request.key, condition, emptied));
-  for (const auto& path : emptied) bucket.prune(path);
+  for (const auto& [path, view] : emptied) view.prune(path);
   if (absence == Absence::needs_sync) TRY_VOID(sync_removals(bucket));
   return exchange.response.send_empty(204);
 }
 
 Result<Void> delete_objects(Exchange& exchange) {
-  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const Bucket bucket, exchange.find_bucket());  // the policy decides for each key
   TRY(const XmlElement root, parse_xml(exchange.document, "Delete"));
   TRY(const std::vector<const XmlElement*> objects, objects_to_delete(root));
   std::vector<Result<Absence>> outcomes(objects.size());
   TRY_VOID(exchange.response.keep_client_waiting([&] {
     PathSet emptied;
     Result<Void> done = for_each_in_parallel(objects.size(), [&](std::size_t i) {
-      outcomes[i] = delete_listed(bucket, *objects[i], emptied);
+      outcomes[i] = delete_listed(exchange, bucket, *objects[i], emptied);
       return Void{};
     });
-    for (const auto& path : emptied) bucket.prune(path);
+    for (const auto& [path, view] : emptied) view.prune(path);
     sync_outcomes(bucket, outcomes);
     return done;
   }));

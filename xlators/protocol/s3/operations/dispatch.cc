@@ -4,6 +4,7 @@
 #include "core/name_text.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/operations/unsupported.h"
 
 namespace ashlar::s3 {
@@ -11,7 +12,7 @@ namespace {
 
 enum class Target : std::uint8_t { service, bucket, object };
 
-enum RouteFlags : std::uint8_t {
+enum RouteFlags : std::uint16_t {
   /// An unsigned request may use it on a public bucket.
   is_public = 1,
   /// The headers carry no signature.
@@ -24,6 +25,8 @@ enum RouteFlags : std::uint8_t {
   has_copy_source = 32,
   /// It writes to a temporary file.
   is_upload = 64,
+  /// With a versionId, its action has "ObjectVersion" in place of "Object".
+  has_version_action = 128,
 };
 
 struct Route {
@@ -32,6 +35,8 @@ struct Route {
   std::string_view subresource;
   Result<Void> (*run)(Exchange&);
   int flags = 0;
+  /// What a policy calls the operation, if that is not `name`.
+  std::string_view action = {};
 };
 
 Result<Void> refuse_versioning(Exchange&) { return unsupported("versioning"); }
@@ -39,46 +44,61 @@ Result<Void> refuse_other_service(Exchange&) { return unsupported("IAM and STS")
 
 // clang-format off
 constexpr Route routes[] = {
-    {"GetObject", "GET", Target::object, "", get_object, is_public | takes_part_number},
-    {"HeadObject", "HEAD", Target::object, "", get_object, is_public | takes_part_number},
+    {"GetObject", "GET", Target::object, "", get_object,
+     is_public | takes_part_number | has_version_action},
+    {"HeadObject", "HEAD", Target::object, "", get_object,
+     is_public | takes_part_number | has_version_action, "GetObject"},
     {"PutObject", "PUT", Target::object, "", put_object, is_upload},
     {"CopyObject", "PUT", Target::object, "", copy_object,
-     has_copy_source | has_document | is_upload},
-    {"DeleteObject", "DELETE", Target::object, "", delete_object},
-    {"GetObjectAttributes", "GET", Target::object, "attributes", get_object_attributes, is_public},
-    {"GetObjectAcl", "GET", Target::object, "acl", get_acl},
-    {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document},
-    {"GetObjectTagging", "GET", Target::object, "tagging", get_tagging},
-    {"PutObjectTagging", "PUT", Target::object, "tagging", put_tagging, has_document},
-    {"DeleteObjectTagging", "DELETE", Target::object, "tagging", delete_tagging},
+     has_copy_source | has_document | is_upload, "PutObject"},
+    {"DeleteObject", "DELETE", Target::object, "", delete_object, has_version_action},
+    {"GetObjectAttributes", "GET", Target::object, "attributes", get_object_attributes,
+     is_public | has_version_action, "GetObject"},
+    {"GetObjectAcl", "GET", Target::object, "acl", get_acl, has_version_action},
+    {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document | has_version_action},
+    {"GetObjectTagging", "GET", Target::object, "tagging", get_tagging, has_version_action},
+    {"PutObjectTagging", "PUT", Target::object, "tagging", put_tagging,
+     has_document | has_version_action},
+    {"DeleteObjectTagging", "DELETE", Target::object, "tagging", delete_tagging,
+     has_version_action},
     {"CreateMultipartUpload", "POST", Target::object, "uploads", create_multipart_upload,
-     has_document | has_object_checksum | is_upload},
-    {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number | is_upload},
+     has_document | has_object_checksum | is_upload, "PutObject"},
+    {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number | is_upload,
+     "PutObject"},
     {"UploadPartCopy", "PUT", Target::object, "uploadId", upload_part_copy,
-     takes_part_number | has_copy_source | has_document | is_upload},
+     takes_part_number | has_copy_source | has_document | is_upload, "PutObject"},
     {"CompleteMultipartUpload", "POST", Target::object, "uploadId", complete_multipart_upload,
-     has_document | has_object_checksum | is_upload},
+     has_document | has_object_checksum | is_upload, "PutObject"},
     {"AbortMultipartUpload", "DELETE", Target::object, "uploadId", abort_multipart_upload},
-    {"ListParts", "GET", Target::object, "uploadId", list_parts},
+    {"ListParts", "GET", Target::object, "uploadId", list_parts, 0, "ListMultipartUploadParts"},
 
-    {"ListObjects", "GET", Target::bucket, "", list_objects, is_public},
-    {"ListObjectsV2", "GET", Target::bucket, "list-type", list_objects_v2, is_public},
-    {"ListObjectVersions", "GET", Target::bucket, "versions", list_object_versions, is_public},
-    {"ListMultipartUploads", "GET", Target::bucket, "uploads", list_multipart_uploads},
-    {"HeadBucket", "HEAD", Target::bucket, "", head_bucket, is_public},
+    {"ListObjects", "GET", Target::bucket, "", list_objects, is_public, "ListBucket"},
+    {"ListObjectsV2", "GET", Target::bucket, "list-type", list_objects_v2, is_public, "ListBucket"},
+    {"ListObjectVersions", "GET", Target::bucket, "versions", list_object_versions, is_public,
+     "ListBucketVersions"},
+    {"ListMultipartUploads", "GET", Target::bucket, "uploads", list_multipart_uploads, 0,
+     "ListBucketMultipartUploads"},
+    {"HeadBucket", "HEAD", Target::bucket, "", head_bucket, is_public, "ListBucket"},
     {"CreateBucket", "PUT", Target::bucket, "", create_bucket, has_document},
     {"DeleteBucket", "DELETE", Target::bucket, "", delete_bucket},
-    {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned | is_upload},
-    {"DeleteObjects", "POST", Target::bucket, "delete", delete_objects, has_document},
+    {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned | is_upload, "PutObject"},
+    {"DeleteObjects", "POST", Target::bucket, "delete", delete_objects, has_document,
+     "DeleteObject"},
     {"GetBucketAcl", "GET", Target::bucket, "acl", get_acl},
     {"PutBucketAcl", "PUT", Target::bucket, "acl", put_acl, has_document},
-    {"GetBucketCors", "GET", Target::bucket, "cors", get_bucket_cors},
-    {"PutBucketCors", "PUT", Target::bucket, "cors", put_bucket_cors, has_document},
-    {"DeleteBucketCors", "DELETE", Target::bucket, "cors", delete_bucket_cors},
+    {"GetBucketCors", "GET", Target::bucket, "cors", get_bucket_cors, 0, "GetBucketCORS"},
+    {"PutBucketCors", "PUT", Target::bucket, "cors", put_bucket_cors, has_document,
+     "PutBucketCORS"},
+    {"DeleteBucketCors", "DELETE", Target::bucket, "cors", delete_bucket_cors, 0, "PutBucketCORS"},
     {"GetBucketLocation", "GET", Target::bucket, "location", get_bucket_location, is_public},
+    {"GetBucketPolicy", "GET", Target::bucket, "policy", get_bucket_policy},
+    {"PutBucketPolicy", "PUT", Target::bucket, "policy", put_bucket_policy, has_document},
+    {"DeleteBucketPolicy", "DELETE", Target::bucket, "policy", delete_bucket_policy},
+    {"GetBucketPolicyStatus", "GET", Target::bucket, "policyStatus", get_bucket_policy_status},
     {"GetBucketTagging", "GET", Target::bucket, "tagging", get_tagging},
     {"PutBucketTagging", "PUT", Target::bucket, "tagging", put_tagging, has_document},
-    {"DeleteBucketTagging", "DELETE", Target::bucket, "tagging", delete_tagging},
+    {"DeleteBucketTagging", "DELETE", Target::bucket, "tagging", delete_tagging, 0,
+     "PutBucketTagging"},
     {"GetBucketVersioning", "GET", Target::bucket, "versioning", get_bucket_versioning},
     {"PutBucketVersioning", "PUT", Target::bucket, "versioning", refuse_versioning},
     {"GetBucketConfiguration", "GET", Target::bucket, absent_configuration, get_configuration},
@@ -124,13 +144,23 @@ Result<Void> check_worm(const Exchange& exchange, const Route& route) {
                 "The volume has features.worm, which forbids the rename that ends an upload.");
 }
 
+std::string action_of(const Route& route, const Request& request) {
+  if (route.subresource == absent_configuration) return configuration_action(request);
+  std::string action(route.action.empty() ? route.name : route.action);
+  constexpr std::string_view object = "Object";
+  if ((route.flags & has_version_action) != 0 && request.query.has("versionId"))
+    action.insert(action.find(object) + object.size(), "Version");
+  return action;
+}
+
 Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
   const AccessKey* key = exchange.authentication.key;
-  if (key == nullptr &&
-      ((route.flags & is_public) == 0 || !exchange.settings->is_public(exchange.request.bucket)))
-    return refuse(codes::access_denied,
-                  "The request needs a signature. Without one, it can only read and list the "
-                  "buckets in s3.public-buckets.");
+  if (key == nullptr) {
+    const bool changes_bucket =
+        route.target == Target::bucket && (route.method == "PUT" || route.method == "DELETE");
+    if (changes_bucket || route.target == Target::service) return needs_signature();
+    TRY_VOID(check_unsigned(exchange));
+  }
   if (key != nullptr && key->is_read_only && route.method != "GET" && route.method != "HEAD")
     return refuse(codes::access_denied, "The access key is read-only.");
   return check_worm(exchange, route);
@@ -143,6 +173,7 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   if (route) operation = (*route)->name;
   if (request.method != "OPTIONS") add_cors_headers(exchange);
   if (route && ((*route)->flags & is_unsigned) != 0) {
+    exchange.action = action_of(**route, request);
     TRY_VOID(check_worm(exchange, **route));
     return (*route)->run(exchange);
   }
@@ -154,6 +185,8 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   if (!route) return std::unexpected(route.error());
   operation = (*route)->name;
   const int flags = (*route)->flags;
+  exchange.action = action_of(**route, request);
+  exchange.is_public_operation = (flags & is_public) != 0;
   TRY_VOID(check_permitted(exchange, **route));
   TRY_VOID(exchange.admit(exchange.caller()));
   TRY_VOID(check_headers_supported(exchange, request.headers, request.key, operation));

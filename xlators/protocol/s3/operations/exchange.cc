@@ -7,6 +7,8 @@
 #include <algorithm>
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/permissions.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -23,6 +25,11 @@ Files SharedState::files_of(const AccessKey* key) const {
   return {gateway, log, gfids, std::move(call)};
 }
 
+Files SharedState::files_of_owner(const Bucket& bucket) const {
+  const AccessKey owner{.uid = bucket.node().stat.uid, .gid = bucket.node().stat.gid};
+  return files_of(&owner);
+}
+
 Result<Void> check_expected_owner(const Bucket& bucket, std::optional<std::string_view> uid) {
   if (!uid || parse_number(*uid) == bucket.node().stat.uid) return Void{};
   return refuse(codes::access_denied, "The bucket does not have the expected owner.");
@@ -32,16 +39,28 @@ std::string Exchange::caller() const {
   return authentication.key != nullptr ? "key " + authentication.key->id : "address " + peer_host;
 }
 
-Result<Bucket> Exchange::bucket(std::initializer_list<KeyName> xattrs) const {
-  TRY(Bucket found, Bucket::find(files(), request.bucket, xattrs));
+Result<Bucket> Exchange::find_bucket(std::initializer_list<KeyName> xattrs) const {
+  TRY(const Bucket found, Bucket::find(files(), request.bucket, xattrs));
   TRY_VOID(check_expected_owner(found, request.headers.find("x-amz-expected-bucket-owner")));
-  return found;
+  return load_settings(found);
+}
+
+Result<Bucket> Exchange::bucket(std::initializer_list<KeyName> xattrs) const {
+  TRY(const Bucket found, find_bucket(xattrs));
+  return authorize(*this, found, action, request.key);
 }
 
 Result<Bucket> Exchange::readable_bucket(std::initializer_list<KeyName> xattrs) const {
   TRY(Bucket found, bucket(xattrs));
   TRY_VOID(found.files().check_readable(found.node().inode));
   return found;
+}
+
+Result<Void> Exchange::configure(const Bucket& bucket,
+                                 const std::function<Result<Void>(BucketSettings&)>& change) const {
+  if (settings->has_older_nodes)
+    return unsupported("this setting until all nodes of the pool are upgraded");
+  return change_settings(bucket, change);
 }
 
 Result<std::unique_ptr<RequestBody>> Exchange::open_upload() {

@@ -23,6 +23,8 @@ struct Settings {
   bool is_worm = false;
   /// The volume has storage.require-encryption.
   bool is_encrypted = false;
+  /// Some nodes run a release whose gateways would ignore the settings of buckets.
+  bool has_older_nodes = false;
 
   bool is_public(const std::string& bucket) const {
     return std::ranges::count(public_buckets, bucket) != 0;
@@ -34,6 +36,8 @@ struct SharedState {
 
   /// Returns the volume as the holder of a key sees it. Null stands for an unsigned request.
   Files files_of(const AccessKey* key) const;
+  /// Returns the volume as the bucket's owner sees it.
+  Files files_of_owner(const Bucket& bucket) const;
 
   Xlator& gateway;
   const Log& log;
@@ -60,6 +64,10 @@ struct Exchange {
   const std::function<Result<Void>(const std::string& caller)> admit;
   Request request = {};
   Authentication authentication = {};
+  /// The name under which a policy allows or denies the operation; one of known_actions().
+  std::string action = {};
+  /// An unsigned request may use the operation on the buckets in s3.public-buckets.
+  bool is_public_operation = false;
   /// For an operation with an XML body: the body, which has been verified.
   std::string document = {};
   MemoryBudget::Reservation document_memory = {};
@@ -69,11 +77,19 @@ struct Exchange {
   /// Names the key, or the address of an unsigned request, for the limits that callers share.
   std::string caller() const;
   MemoryBudget budget() const { return {shared.gateway.lane(), shared.body_memory, caller()}; }
-  /// Returns the request's bucket with the xattrs. Suspends.
+  /// Returns the request's bucket with the xattrs and its settings, without applying its policy.
+  /// Suspends.
   /// errors  NoSuchBucket · AccessDenied: it has another owner than x-amz-expected-bucket-owner
+  Result<Bucket> find_bucket(std::initializer_list<KeyName> xattrs = {}) const;
+  /// As find_bucket(), and then as authorize() for the request's action and key.
   Result<Bucket> bucket(std::initializer_list<KeyName> xattrs = {}) const;
   /// As bucket(), for a caller who must be allowed to list it.
   Result<Bucket> readable_bucket(std::initializer_list<KeyName> xattrs = {}) const;
+
+  /// As change_settings() for the request's bucket. Suspends.
+  /// errors  NotImplemented: the pool has older nodes
+  Result<Void> configure(const Bucket& bucket,
+                         const std::function<Result<Void>(BucketSettings&)>& change) const;
 
   /// Returns the body of a PutObject or an UploadPart, unread.
   /// errors  MissingContentLength · EntityTooLarge · as RequestBody::open

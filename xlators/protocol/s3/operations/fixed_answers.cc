@@ -7,12 +7,11 @@ namespace ashlar::s3 {
 namespace {
 
 /// Returns the owner of the request's bucket or object, which the caller must be allowed to read.
-Result<std::uint32_t> owner_of_target(const Exchange& exchange) {
+Result<std::uint32_t> owner_of_target(const Exchange& exchange, const Bucket& bucket) {
   if (exchange.request.key.empty()) {
-    TRY(const Bucket bucket, exchange.readable_bucket());
+    TRY_VOID(bucket.files().check_readable(bucket.node().inode));
     return bucket.node().stat.uid;
   }
-  TRY(const Bucket bucket, exchange.bucket());
   TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));
   return object.node.stat.uid;
 }
@@ -31,7 +30,8 @@ Result<Void> get_bucket_versioning(Exchange& exchange) {
 }
 
 Result<Void> get_acl(Exchange& exchange) {
-  TRY(const std::uint32_t uid, owner_of_target(exchange));
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const std::uint32_t uid, owner_of_target(exchange, bucket));
   XmlWriter xml("AccessControlPolicy");
   exchange.write_user(xml, "Owner", uid);
   xml.open("AccessControlList");
@@ -46,10 +46,11 @@ Result<Void> get_acl(Exchange& exchange) {
 
 // check_headers_supported has refused every canned ACL that would grant something.
 Result<Void> put_acl(Exchange& exchange) {
-  TRY(const std::uint32_t uid, owner_of_target(exchange));
+  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const std::uint32_t uid, owner_of_target(exchange, bucket));
   if (!exchange.document.empty() || exchange.request.headers.get("x-amz-acl").empty())
     return unsupported("ACLs. Change the mode or the POSIX ACL through a mount");
-  const std::uint32_t caller = exchange.authentication.key->uid;
+  const std::uint32_t caller = bucket.files().call().uid;
   if (caller != 0 && caller != uid)
     return refuse(codes::access_denied, "Only the owner may set an ACL.");
   return exchange.response.send_empty(200);
@@ -69,9 +70,6 @@ Result<Void> get_configuration(Exchange& exchange) {
 Result<Void> delete_configuration(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY_VOID(bucket.check_owner());
-  // The client would conclude that the bucket is private now.
-  if (exchange.request.query.has("policy") && exchange.settings->is_public(bucket.name()))
-    return unsupported("bucket policies. Remove the bucket from s3.public-buckets instead");
   return exchange.response.send_empty(204);
 }
 

@@ -71,10 +71,10 @@ void add_object_headers(Exchange& exchange, const Object& object) {
   if (!tags.empty()) headers.add_number("x-amz-tagging-count", tags.size());
 }
 
-Result<Void> send_data(Exchange& exchange, const OpenObject& object, int status, ByteRange range) {
+Result<Void> send_data(Exchange& exchange, const Files& files, const OpenObject& object, int status,
+                       ByteRange range) {
   Response& response = exchange.response;
   const MemoryBudget budget = exchange.budget();
-  const Files files = exchange.files();
   // The head waits for the first block, so that a failure to read can still be reported.
   TRY(Block block, read_block(budget, files, object.fd, range));
   if (range.bytes <= small_block_bytes) return response.begin_body(status, range.bytes, block.data);
@@ -119,7 +119,7 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
         "Content-Range",
         fmt::format("bytes {}-{}/{}", range.offset, range.offset + range.bytes - 1, metadata.size));
   const int status = is_partial ? 206 : 200;
-  return wants_data ? send_data(exchange, object, status, range)
+  return wants_data ? send_data(exchange, bucket.files(), object, status, range)
                     : response.begin_body(status, range.bytes);
 }
 

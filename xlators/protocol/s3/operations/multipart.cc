@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/upload_steps.h"
 #include "xlators/protocol/s3/store/completion.h"
 #include "xlators/protocol/s3/store/new_object.h"
 #include "xlators/protocol/s3/text/dates.h"
@@ -102,10 +103,13 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
   TRY(const Key key, Key::parse(exchange.request.key));
   if (key.is_directory()) return directory_has_data();
   UploadDescription upload{.key = key.text(),
-                           .initiator_uid = exchange.authentication.key->uid,
+                           .initiator_uid = bucket.files().call().uid,
                            .initiated_s = exchange.now_s()};
   TRY(upload.headers, headers_to_store(headers));
-  TRY(upload.tags, tags_from_header(headers.get("x-amz-tagging")));
+  NewObject object;
+  TRY(object.tags, tags_from_header(headers.get("x-amz-tagging")));
+  TRY_VOID(admit_upload(exchange, bucket, key, object));
+  upload.tags = object.tags;
   TRY_VOID(choose_checksum(headers, upload));
   TRY_VOID(check_destination(bucket, key, {}));
   TRY(const std::string id, Upload::create(bucket, key, upload));

@@ -4,6 +4,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -61,6 +62,8 @@ Result<Void> write_object_parts(XmlWriter& xml, const Fields& headers,
 Result<Void> get_object_attributes(Exchange& exchange) {
   const Fields& headers = exchange.request.headers;
   TRY(const Bucket bucket, exchange.bucket());
+  TRY_VOID(
+      check_further_action(exchange, bucket, exchange.action + "Attributes", exchange.request.key));
   TRY(const std::vector<std::string_view> names, wanted_attributes(headers));
   const auto is_wanted = [&](std::string_view name) { return std::ranges::count(names, name) > 0; };
   TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));

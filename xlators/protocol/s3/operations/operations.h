@@ -21,6 +21,12 @@ Result<Void> delete_configuration(Exchange& exchange);
 /// For load balancers. It needs no signature.
 Result<Void> report_health(Exchange& exchange);
 
+// policies.cc
+Result<Void> get_bucket_policy(Exchange& exchange);
+Result<Void> get_bucket_policy_status(Exchange& exchange);
+Result<Void> put_bucket_policy(Exchange& exchange);
+Result<Void> delete_bucket_policy(Exchange& exchange);
+
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);
 Result<Void> put_tagging(Exchange& exchange);

@@ -6,7 +6,9 @@
 #include "xlators/protocol/s3/http/form_reader.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/operations/unsupported.h"
+#include "xlators/protocol/s3/operations/upload_steps.h"
 #include "xlators/protocol/s3/store/new_object.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -30,13 +32,19 @@ Result<std::string> key_of_form(const Form& form) {
 Result<FormPolicy> admit_form(Exchange& exchange, Form& form) {
   Fields& fields = form.fields;
   TRY(const std::string key, key_of_form(form));
-  TRY(exchange.authentication.key, authenticate_form(fields, exchange.settings->keys));
-  TRY(FormPolicy policy, FormPolicy::parse(fields.get("policy")));
+  exchange.request.key = key;
   fields.set("key", key);
   fields.set("bucket", exchange.request.bucket);
-  TRY_VOID(policy.permits(fields, exchange.now_s()));
-  if (exchange.authentication.key->is_read_only)
-    return refuse(codes::access_denied, "The access key is read-only.");
+  FormPolicy policy;
+  if (is_signed_form(fields)) {
+    TRY(exchange.authentication.key, authenticate_form(fields, exchange.settings->keys));
+    TRY(policy, FormPolicy::parse(fields.get("policy")));
+    TRY_VOID(policy.permits(fields, exchange.now_s()));
+    if (exchange.authentication.key->is_read_only)
+      return refuse(codes::access_denied, "The access key is read-only.");
+  } else {
+    TRY_VOID(check_unsigned(exchange));
+  }
   if (fields.has("acl")) fields.combine("x-amz-acl", std::string(fields.get("acl")));
   TRY_VOID(check_headers_supported(exchange, fields, key, "PostObject"));
   TRY_VOID(check_headers_supported(exchange, exchange.request.headers, key, "PostObject"));
@@ -81,6 +89,7 @@ Result<Void> put_object(Exchange& exchange) {
   NewObject object{.condition = WriteCondition::from(headers)};
   TRY(object.metadata.headers, headers_to_store(headers));
   TRY(object.tags, tags_from_header(headers.get("x-amz-tagging")));
+  TRY_VOID(admit_upload(exchange, bucket, key, object));
   if (key.is_directory() && body->length() > 0) return directory_has_data();
   // For a small body, the lookup would cost more than it can save.
   if (object.condition.is_set() || body->length().value_or(block_bytes) >= block_bytes)
@@ -113,6 +122,7 @@ Result<Void> post_object(Exchange& exchange) {
   TRY(object.metadata.headers, headers_to_store(fields));
   TRY(object.tags, fields.has("tagging") ? tags_from_xml(fields.get("tagging"), object_tags_max)
                                          : tags_from_header(fields.get("x-amz-tagging")));
+  TRY_VOID(admit_upload(exchange, bucket, key, object));
   const auto receive_file = [&](const BlockWriter& write) -> Result<ContentDigests> {
     ContentHasher hasher(promised.checksum_kind != nullptr ? promised.checksum_kind
                                                            : checksum_kind);

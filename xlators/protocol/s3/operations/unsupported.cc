@@ -8,6 +8,8 @@
 
 #include "core/check.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/permissions.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -19,6 +21,8 @@ struct Subresource {
   std::string_view missing_feature = {};  ///< Empty if the gateway has operations for it.
   /// The code of the error with which S3 reports that a bucket has no such configuration.
   std::string_view absence_code = {};
+  /// The policy actions for such a configuration are this word after "Get" and after "Put".
+  std::string_view action_noun = {};
 };
 
 constexpr Subresource subresources[] = {
@@ -31,11 +35,12 @@ constexpr Subresource subresources[] = {
     {"attributes"},
     {"cors"},
     {"delete"},
-    {"encryption", "server-side encryption", "ServerSideEncryptionConfigurationNotFoundError"},
+    {"encryption", "server-side encryption", "ServerSideEncryptionConfigurationNotFoundError",
+     "EncryptionConfiguration"},
     {"intelligent-tiering", "storage classes"},
     {"inventory", "inventories"},
     {"legal-hold", "object lock"},
-    {"lifecycle", "lifecycle rules", "NoSuchLifecycleConfiguration"},
+    {"lifecycle", "lifecycle rules", "NoSuchLifecycleConfiguration", "LifecycleConfiguration"},
     {"list-type"},
     {"location"},
     {"logging", "access logs"},
@@ -46,13 +51,17 @@ constexpr Subresource subresources[] = {
     {"metadataTable", "metadata tables"},
     {"metrics", "metrics of buckets"},
     {"notification", "notifications"},
-    {"object-lock", "object lock", "ObjectLockConfigurationNotFoundError"},
-    {"ownershipControls", "ownership controls", "OwnershipControlsNotFoundError"},
-    {"policy", "bucket policies", "NoSuchBucketPolicy"},
-    {"policyStatus", "bucket policies", "NoSuchBucketPolicy"},
-    {"publicAccessBlock", "blocks on public access", "NoSuchPublicAccessBlockConfiguration"},
+    {"object-lock", "object lock", "ObjectLockConfigurationNotFoundError",
+     "BucketObjectLockConfiguration"},
+    {"ownershipControls", "ownership controls", "OwnershipControlsNotFoundError",
+     "BucketOwnershipControls"},
+    {"policy"},
+    {"policyStatus"},
+    {"publicAccessBlock", "blocks on public access", "NoSuchPublicAccessBlockConfiguration",
+     "BucketPublicAccessBlock"},
     {"renameObject", "RenameObject"},
-    {"replication", "replication rules", "ReplicationConfigurationNotFoundError"},
+    {"replication", "replication rules", "ReplicationConfigurationNotFoundError",
+     "ReplicationConfiguration"},
     {"requestPayment", "payment by requesters"},
     {"restore", "storage classes"},
     {"retention", "object lock"},
@@ -65,7 +74,7 @@ constexpr Subresource subresources[] = {
     {"uploads"},
     {"versioning"},
     {"versions"},
-    {"website", "websites", "NoSuchWebsiteConfiguration"},
+    {"website", "websites", "NoSuchWebsiteConfiguration", "BucketWebsite"},
 };
 
 struct FeatureHeader {
@@ -96,12 +105,19 @@ constexpr FeatureHeader feature_headers[] = {
 
 Result<Void> check_public_read(const Exchange& exchange, std::string_view key) {
   const std::string& name = exchange.request.bucket;
-  if (!exchange.settings->is_public(name))
+  const Result<Bucket> found =
+      Bucket::find(exchange.shared.files_of(nullptr), name, {keys::acl_default});
+  const Result<Bucket> configured = found ? load_settings(*found) : found;
+  if (!configured && code_of(configured.error()).status >= 500)
+    return std::unexpected(configured.error());
+  const auto verdict =
+      configured ? verdict_on_public_read(*configured, key) : BucketPolicy::Verdict::none;
+  if (verdict == BucketPolicy::Verdict::allow) return Void{};
+  if (verdict == BucketPolicy::Verdict::deny || !exchange.settings->is_public(name))
     return unsupported(
-        "the ACL public-read in a private bucket. Add the bucket to the volume option "
-        "s3.public-buckets, or send no x-amz-acl");
-  TRY(const Bucket bucket,
-      Bucket::find(exchange.shared.files_of(nullptr), name, {keys::acl_default}));
+        "the ACL public-read in a private bucket. Let the bucket's policy allow everybody to read, "
+        "add the bucket to the volume option s3.public-buckets, or send no x-amz-acl");
+  TRY(const Bucket bucket, Result<Bucket>(configured));
   Result<bool> is_readable = false;
   if (key.empty()) {
     is_readable = bucket.files().permits(bucket.node().inode, R_OK | X_OK);
@@ -140,6 +156,14 @@ Result<Void> check_encryption(Exchange& exchange, const Field& header) {
   return Void{};
 }
 
+const Subresource& absent_configuration_in(const Fields& query) {
+  const auto* const row = std::ranges::find_if(subresources, [&](const Subresource& one) {
+    return !one.absence_code.empty() && query.has(one.name);
+  });
+  check(row != std::end(subresources), "subresource_of has found a configuration in the query");
+  return *row;
+}
+
 }  // namespace
 
 Result<std::string_view> subresource_of(const Request& request) {
@@ -163,14 +187,16 @@ Result<std::string_view> subresource_of(const Request& request) {
 }
 
 std::unexpected<Error> configuration_not_found(const Fields& query) {
-  const auto* const row = std::ranges::find_if(subresources, [&](const Subresource& one) {
-    return !one.absence_code.empty() && query.has(one.name);
-  });
-  check(row != std::end(subresources), "subresource_of has found a configuration in the query");
+  const Subresource& row = absent_configuration_in(query);
   return refuse(
-      {row->absence_code, 404},
+      {row.absence_code, 404},
       fmt::format("The bucket has no such configuration, because this gateway does not support {}.",
-                  row->missing_feature));
+                  row.missing_feature));
+}
+
+std::string configuration_action(const Request& request) {
+  return fmt::format("{}{}", request.method == "GET" ? "Get" : "Put",
+                     absent_configuration_in(request.query).action_noun);
 }
 
 Result<Void> check_headers_supported(Exchange& exchange, const Fields& headers,

@@ -15,6 +15,8 @@ inline constexpr std::string_view absent_configuration = "(absent)";
 Result<std::string_view> subresource_of(const Request& request);
 /// Returns S3's error for a GET of the absent configuration that the query names.
 std::unexpected<Error> configuration_not_found(const Fields& query);
+/// Returns the policy action of a GET or DELETE of an absent configuration.
+std::string configuration_action(const Request& request);
 
 /// Accepts a header that asks for what holds anyway for the key, or for the bucket if the key is
 /// empty. May suspend.

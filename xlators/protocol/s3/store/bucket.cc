@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "core/name_text.h"
+#include "protocol/recycle.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"
@@ -60,9 +61,23 @@ std::vector<std::string> full_path(const Key& key) {
 Result<Bucket> Bucket::find(const Files& files, std::string_view name,
                             std::initializer_list<KeyName> xattrs) {
   if (!is_bucket_name(name)) return bucket_not_found();
-  TRY(std::optional<Node> node, files.find(files.inodes().root(), name, xattrs));
+  std::vector<KeyName> wanted(xattrs);
+  wanted.push_back(xattrs::configured);
+  TRY(std::optional<Node> node, files.find(files.inodes().root(), name, wanted));
   if (!node || !node->stat.is_dir()) return bucket_not_found();
   return Bucket(files, std::string(name), *std::move(node));
+}
+
+Bucket Bucket::seen_by(Files files) const {
+  Bucket other = *this;
+  other.files_ = std::move(files);
+  return other;
+}
+
+Bucket Bucket::with_settings(std::shared_ptr<const BucketSettings> settings) const {
+  Bucket other = *this;
+  other.settings_ = std::move(settings);
+  return other;
 }
 
 Result<Void> Bucket::check_owner() const {
@@ -71,9 +86,14 @@ Result<Void> Bucket::check_owner() const {
 }
 
 Result<Void> Bucket::check_exists() const {
-  TRY(const Bucket current, find(files_, name_));
-  if (current.node_.inode != node_.inode) return bucket_not_found();
+  TRY_VOID(find_again());
   return Void{};
+}
+
+Result<Bucket> Bucket::find_again() const {
+  TRY(Bucket current, find(files_, name_));
+  if (current.node_.inode != node_.inode) return bucket_not_found();
+  return current;
 }
 
 Result<std::optional<Node>> Bucket::find_directory(Path path) const {
@@ -172,6 +192,12 @@ Result<Void> Bucket::remove_directory(const InodePtr& parent, std::string_view n
   if (!outcome && is_gone(outcome.error())) return Void{};
   if (!outcome && outcome.error() == Errno::exist) return fail(Errno::notempty, "s3");
   return outcome;
+}
+
+Result<Void> Bucket::remove_own_directory(const InodePtr& parent, std::string_view name) const {
+  Dict xdata;
+  xdata.set_int(recycle::bypass_key, 1);
+  return remove_directory(parent, name, xdata);
 }
 
 Result<Void> Bucket::try_prune(Path path) const {

@@ -3,6 +3,7 @@
 
 #include <span>
 
+#include "xlators/protocol/s3/model/bucket_settings.h"
 #include "xlators/protocol/s3/model/metadata.h"
 #include "xlators/protocol/s3/model/names.h"
 #include "xlators/protocol/s3/store/files.h"
@@ -27,18 +28,24 @@ class Bucket {
  public:
   Bucket(Files files, std::string name, Node node)
       : files_(std::move(files)), name_(std::move(name)), node_(std::move(node)) {}
-  /// errors  NoSuchBucket
+  /// Returns the bucket without its settings; see load_settings(). errors  NoSuchBucket
   static Result<Bucket> find(const Files& files, std::string_view name,
                              std::initializer_list<KeyName> xattrs = {});
 
   const Files& files() const { return files_; }
   const std::string& name() const { return name_; }
   const Node& node() const { return node_; }
-  Bucket housekeeping() const { return {files_.housekeeping(), name_, node_}; }
+  const BucketSettings& settings() const { return *settings_; }
+  /// Returns the same bucket for another caller.
+  Bucket seen_by(Files files) const;
+  Bucket housekeeping() const { return seen_by(files_.housekeeping()); }
+  Bucket with_settings(std::shared_ptr<const BucketSettings> settings) const;
   /// errors  AccessDenied: the caller is neither the owner nor root
   Result<Void> check_owner() const;
   /// errors  NoSuchBucket: the bucket has been deleted since it was found
   Result<Void> check_exists() const;
+  /// Looks the bucket up again. The result has no settings. errors  as check_exists
+  Result<Bucket> find_again() const;
 
   /// Returns the directory with the xattrs `metadata` and `implicit`, if the path leads to one.
   Result<std::optional<Node>> find_directory(Path path) const;
@@ -64,6 +71,8 @@ class Bucket {
   /// xdata  of the RMDIR
   Result<Void> remove_directory(const InodePtr& parent, std::string_view name,
                                 const Dict& xdata = {}) const;
+  /// As remove_directory, but the recycle bin gets no record of it.
+  Result<Void> remove_own_directory(const InodePtr& parent, std::string_view name) const;
 
  private:
   Result<Void> try_prune(Path path) const;
@@ -71,6 +80,7 @@ class Bucket {
   Files files_;
   std::string name_;
   Node node_;
+  std::shared_ptr<const BucketSettings> settings_ = std::make_shared<const BucketSettings>();
 };
 
 /// Returns the metadata, or nothing if the node is not an object.

@@ -42,13 +42,19 @@ Files Files::unchecked() const {
   return files;
 }
 
+Files Files::privileged() const {
+  Files files = *this;
+  files.call_.pid = pids::translator;
+  return files;
+}
+
 Dict Files::with_new_gfid(Dict xdata) const {
   xdata.set_gfid(keys::gfid_req, gfids_->next(lane()));
   return xdata;
 }
 
 Result<std::optional<Node>> Files::find(const InodePtr& directory, std::string_view name,
-                                        std::initializer_list<KeyName> xattrs) const {
+                                        std::span<const KeyName> xattrs) const {
   // A file that was put directly on a brick gets its gfid from the first lookup.
   Lookup op{.loc = Loc::of(directory, name), .xdata = with_new_gfid({})};
   for (const KeyName xattr : xattrs) op.xdata.set_int(xattr, 0);
@@ -127,10 +133,9 @@ Result<Void> Files::sync(const InodePtr& inode) const {
 
 // The sync commits each brick's journal, which has the creation of the directories above too.
 Result<Void> Files::sync_path_once(const InodePtr& directory) const {
-  struct PathIsDurable final : Slot {};
-  if (directory->slots().get<PathIsDurable>(gateway_->index()) != nullptr) return Void{};
+  if (state_of(directory).is_path_durable) return Void{};
   TRY_VOID(sync(directory));
-  directory->slots().get_or_make<PathIsDurable>(gateway_->index());
+  state_of(directory).is_path_durable = true;
   return Void{};
 }
 

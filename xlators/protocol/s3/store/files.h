@@ -3,7 +3,9 @@
 
 #include <functional>
 #include <initializer_list>
+#include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "protocol/fops/file_client.h"
@@ -16,6 +18,16 @@ struct Node {
   InodePtr inode;
   Iatt stat;
   Dict xattrs;  ///< Has the xattrs that were asked for, if they exist.
+};
+
+struct BucketSettings;
+
+/// What a gateway remembers about a directory while its inode is cached.
+struct DirectoryState final : Slot {
+  bool is_path_durable = false;
+  /// Of a bucket: the content of the file `settings_file`, which is never changed in place.
+  std::shared_ptr<const BucketSettings> settings;
+  Gfid settings_file;
 };
 
 /// Every function that returns a Result suspends. None follows a symbolic link.
@@ -34,10 +46,21 @@ class Files : public FileClient {
   Files housekeeping() const;
   /// Returns the caller's view without permission checks. New objects still belong to the caller.
   Files unchecked() const;
+  /// Returns the view of an internal caller with the same uid. No permission, quota or squashing
+  /// applies to it, but neither do features.read-only and WORM, so it may only continue a change
+  /// that the bricks have permitted to an ordinary caller.
+  Files privileged() const;
+  DirectoryState& state_of(const InodePtr& directory) const {
+    return directory->slots().get_or_make<DirectoryState>(gateway_->index());
+  }
 
   /// Returns nothing if the name, or the directory itself, does not exist. Retries after ESTALE.
   Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
-                                   std::initializer_list<KeyName> xattrs = {}) const;
+                                   std::span<const KeyName> xattrs) const;
+  Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
+                                   std::initializer_list<KeyName> xattrs = {}) const {
+    return find(directory, name, std::span(xattrs.begin(), xattrs.size()));
+  }
   /// errors  acces
   Result<Void> check_readable(const InodePtr& inode) const;
   /// Returns false also if the file is gone. mask  as for access(2)

@@ -3,6 +3,7 @@
 
 #include "protocol/entry_keys.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/upload.h"
 #include "xlators/protocol/s3/store/visibility.h"
 
@@ -40,8 +41,13 @@ Result<Absence> remove_in(const Files& files, const InodePtr& directory, const K
 }
 
 struct Leftovers {
+  struct Directory {
+    Loc loc;
+    bool is_own = false;  ///< It is the gateway's own directory, or lies below that.
+  };
   std::vector<Loc> files;
-  std::vector<Loc> directories;  ///< Each comes after its parent. The first is the bucket.
+  std::vector<Directory> directories;  ///< Each comes after its parent. The first is the bucket.
+  InodePtr own_directory;              ///< Null if the bucket has none.
 };
 
 std::unexpected<Error> bucket_has_entries() {
@@ -50,28 +56,54 @@ std::unexpected<Error> bucket_has_entries() {
                 "that S3 does not list, such as symbolic links.");
 }
 
+/// errors  BucketNotEmpty: the entry is not a leftover
+Result<Void> add_leftover(const Bucket& bucket, const Leftovers::Directory& parent,
+                          const std::string& name, Leftovers& found) {
+  const InodePtr& directory = parent.loc.inode;
+  if (directory == found.own_directory && name == settings_file_name) return Void{};
+  TRY(const std::optional<Node> node, bucket.files().find(directory, name, {xattrs::metadata}));
+  if (!node) return Void{};
+  if (node->stat.is_regular() && temporary_kind(name) != Temporary::none) {
+    found.files.push_back(Loc::of(directory, name));
+    return Void{};
+  }
+  if (!node->stat.is_dir() || metadata_of(*node)) return bucket_has_entries();
+  const bool is_own =
+      directory == bucket.node().inode && name == own_directory_name && is_own_directory(*node);
+  if (is_own) found.own_directory = node->inode;
+  found.directories.push_back({Loc::of(directory, name, node->inode), is_own || parent.is_own});
+  return Void{};
+}
+
 Result<Leftovers> find_leftovers(const Bucket& bucket) {
   const Files& files = bucket.files();
   Leftovers found{
-      .directories = {Loc::of(files.inodes().root(), bucket.name(), bucket.node().inode)}};
+      .directories = {{Loc::of(files.inodes().root(), bucket.name(), bucket.node().inode)}}};
   for (std::size_t i = 0; i < found.directories.size(); ++i) {
-    const InodePtr directory = found.directories[i].inode;
+    const Leftovers::Directory directory = found.directories[i];
     const Result<Void> read =
-        files.read_directory(directory, {}, [&](DirEntry& entry) -> Result<bool> {
-          TRY(const std::optional<Node> node,
-              files.find(directory, entry.name, {xattrs::metadata}));
-          if (!node) return true;
-          if (node->stat.is_regular() && temporary_kind(entry.name) != Temporary::none)
-            found.files.push_back(Loc::of(directory, entry.name));
-          else if (node->stat.is_dir() && !metadata_of(*node))
-            found.directories.push_back(Loc::of(directory, entry.name, node->inode));
-          else
-            return bucket_has_entries();
+        files.read_directory(directory.loc.inode, {}, [&](DirEntry& entry) -> Result<bool> {
+          TRY_VOID(add_leftover(bucket, directory, entry.name, found));
           return true;
         });
     if (!read && !is_gone(read.error())) return std::unexpected(read.error());
   }
   return found;
+}
+
+/// The owner need not have write permission on the volume's root, or on the directories of others.
+Result<Void> remove_directories(const Bucket& bucket, const Leftovers& leftovers) {
+  const Bucket own = bucket.housekeeping();
+  for (std::size_t i = leftovers.directories.size() - 1; i > 0; --i) {
+    const auto& [loc, is_own] = leftovers.directories[i];
+    if (loc.inode == leftovers.own_directory) continue;  // the settings stay as long as possible
+    TRY_VOID(is_own ? own.remove_own_directory(loc.parent, loc.name)
+                    : own.remove_directory(loc.parent, loc.name));
+  }
+  const auto remove_last = [&] {
+    return bucket.files().unchecked().perform(Rmdir{.loc = leftovers.directories.front().loc});
+  };
+  return leftovers.own_directory ? without_settings(bucket, remove_last) : remove_last();
 }
 
 }  // namespace
@@ -103,22 +135,14 @@ std::vector<std::string> prune_path(const Key& key) {
   return key.is_directory() ? full_path(key) : key.parents();
 }
 
-// The owner need not have write permission on the volume's root, or on the directories of others.
 Result<Void> remove_bucket(const Bucket& bucket) {
   const Bucket own = bucket.housekeeping();
   const Files& files = own.files();
   TRY(const Leftovers leftovers, find_leftovers(own));
   TRY_VOID(abort_all_uploads(own));
   for (const Loc& file : leftovers.files) TRY_VOID(files.remove_own(file.parent, file.name));
-  Result<Void> outcome = Void{};
-  for (std::size_t i = leftovers.directories.size() - 1; outcome && i > 0; --i)
-    outcome = own.remove_directory(leftovers.directories[i].parent, leftovers.directories[i].name);
-  if (outcome) {
-    const Result<Rmdir::Reply> removed =
-        bucket.files().unchecked().send(Rmdir{.loc = leftovers.directories.front()});
-    if (removed) return Void{};
-    outcome = std::unexpected(removed.error());
-  }
+  Result<Void> outcome = remove_directories(bucket, leftovers);
+  if (outcome) return outcome;
   if (outcome.error() == Errno::notempty || outcome.error() == Errno::exist)
     return bucket_has_entries();
   if (is_gone(outcome.error())) TRY_VOID(bucket.check_exists());

@@ -142,9 +142,7 @@ Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root, std::int6
     if (!removed && code_of(removed.error()) != codes::no_such_upload) return removed;
     if (!removed) TRY_VOID(files.remove_own(directory, id));  // its creation was interrupted
   }
-  Dict xdata;
-  xdata.set_int(recycle::bypass_key, 1);
-  const Result<Void> removed = own.remove_directory(root, name, xdata);
+  const Result<Void> removed = own.remove_own_directory(root, name);
   return removed || removed.error() == Errno::notempty ? Void{} : removed;
 }
 
@@ -209,8 +207,8 @@ Result<Void> Upload::with(const Bucket& bucket, std::string_view id,
         if (locked.call().uid != state.description->initiator_uid && !bucket.check_owner())
           return refuse(codes::access_denied,
                         "Only its initiator and the bucket's owner may use an upload.");
-        return work(Upload(Bucket(locked, bucket.name(), bucket.node()), directory, std::string(id),
-                           std::move(state.fd), *std::move(parsed), *std::move(state.description)));
+        return work(Upload(bucket.seen_by(locked), directory, std::string(id), std::move(state.fd),
+                           *std::move(parsed), *std::move(state.description)));
       });
   if (!is_locked && is_gone(outcome.error())) return upload_not_found();
   return outcome;

@@ -1,0 +1,42 @@
+// Encodes and decodes the file .ashlar-s3/config, which has the form of a query string.
+#include "xlators/protocol/s3/model/bucket_settings.h"
+
+#include "xlators/protocol/s3/text/fields.h"
+
+namespace ashlar::s3 {
+namespace {
+
+/// Returns false if the field is damaged, or is a setting of a later release.
+bool read_setting(const Field& field, BucketSettings& settings) {
+  if (field.name == "policy") {
+    Result<BucketPolicy> policy = BucketPolicy::parse(field.value, std::nullopt);
+    if (policy) settings.policy = std::move(*policy);
+    return policy.has_value();
+  }
+  return field.name == "bucket" || field.name == "version";
+}
+
+}  // namespace
+
+std::string BucketSettings::encode(const Gfid& gfid) const {
+  Fields record;
+  record.add("bucket", gfid.text());
+  if (policy) record.add("policy", policy->text);
+  record.add("version", "1");  // last, so that a text that was cut off is invalid
+  return record.to_record();
+}
+
+std::optional<BucketSettings> BucketSettings::decode(std::string_view text, const Gfid& gfid) {
+  const Fields record = Fields::parse_query(text).value_or(Fields{});
+  const std::optional<Gfid> written_for = Gfid::parse(record.get("bucket"));
+  if (record.get("version") != "1" || !written_for) return {};
+  BucketSettings settings;
+  for (const Field& field : record)
+    if (!read_setting(field, settings)) return {};
+  if (*written_for != gfid) {
+    settings.policy.reset();
+  }
+  return settings;
+}
+
+}  // namespace ashlar::s3
