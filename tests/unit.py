@@ -78,6 +78,7 @@ SLOW_CASES = [
     "LaggingBrick.PausesOfOneBrickAfterAnotherCostNoErrorAndNoFile",
     "LongTask.ABrickGetsNoMoreRequestsOnMoreNodes", "LongTask.ABatchSharesItsSyncsIfTheBricksConfirmThem",
     "S3Limits.AKeyWithTooManyConnections*",
+    "Slow/S3Versions.*",
     "Slow/S3Durability.*", "S3Limits.OneConnectionTooMany*", "S3Limits.AnUploadExpires*",
     # The quick suite counts round trips on replica 3 only.
     "Layouts/*TreeTest.*/1", "Layouts/*TreeTest.*/2",

@@ -23,5 +23,5 @@ def test_the_guide_leads_to_a_restic_backup(box):
     folder.mkdir()
     (folder / "credentials").write_text(
         f"[default]\naws_access_key_id = {access}\naws_secret_access_key = {secret}\nregion = us-east-1\n")
-    for heading in ("Store an object", "Back up with restic", "Share a bucket"):
+    for heading in ("Store an object", "Back up with restic", "Share a bucket", "Keep old versions"):
         site.follow(GUIDE, heading)

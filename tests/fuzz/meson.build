@@ -15,6 +15,7 @@ fuzz_targets = {
   'record_fuzz': [rpc_dep],
   's3_chunked_fuzz': [s3_formats_dep],
   's3_form_fuzz': [s3_formats_dep],
+  's3_history_fuzz': [s3_formats_dep],
   's3_http_fuzz': [s3_formats_dep],
   's3_policy_fuzz': [s3_formats_dep],
   's3_records_fuzz': [s3_formats_dep],

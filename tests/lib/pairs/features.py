@@ -11,7 +11,7 @@ import subprocess
 from pathlib import Path
 
 from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
-                 s3_policies,
+                 s3_policies, s3_versions,
                  snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
@@ -312,6 +312,22 @@ class S3Policies(S3Bucket):
         self.guest.expect(403, "DELETE", "/policies/open/before")
 
 
+class S3Versions(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "versions")
+        s3_versions.set_versioning(self.client, self.bucket)
+        self.contents = [os.urandom(5 * workload.MIB), b"second"]
+        self.ids = [s3_versions.put_version(self.client, "/versions/a/key", data) for data in self.contents]
+        self.marker = s3_versions.delete_version(self.client, "/versions/a/key")
+
+    def check(self, site):
+        listed = s3_versions.versions(self.client, self.bucket)
+        assert [version.id for version in listed] == [self.marker, *reversed(self.ids)]
+        assert [s3_versions.get_version(self.client, "/versions/a/key", name) for name in self.ids] == self.contents
+        assert s3_versions.delete_versions(self.client, self.bucket, listed[:2]) == []
+        assert (site.writer / "versions/a/key").read_bytes() == self.contents[0]
+
+
 class Provisioner(Feature):
     needs = ("quota",)
 
@@ -547,6 +563,7 @@ FEATURES = {
     "write-delegations": WriteDelegations,
     "s3": S3Gateway,
     "s3-policies": S3Policies,
+    "s3-versions": S3Versions,
     "provisioner": Provisioner,
     "relay": RelayedWrites,
     "restart": ClientRestart,

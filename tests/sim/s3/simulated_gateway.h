@@ -25,6 +25,8 @@ struct HttpReply {
 class HttpClient {
  public:
   explicit HttpClient(Lane& lane, std::string access_key = "KEY");
+  HttpClient(Lane& lane, std::unique_ptr<Transport> transport)
+      : lane_(lane), access_key_("KEY"), connection_(lane, std::move(transport), counters_) {}
 
   /// Sends a head that is signed with Signature Version 2.
   /// target  its query may have only parameters that this version signs, in sorted order

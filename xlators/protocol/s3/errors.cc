@@ -8,6 +8,7 @@ namespace {
 
 constexpr KeyName code_key{"s3-code"};
 constexpr KeyName status_key{"s3-status"};
+constexpr KeyName headers_key{"s3-headers"};
 
 /// Returns what the client can do about a failed fop.
 std::string_view remedy_for(const Error& error) {
@@ -37,6 +38,18 @@ std::unexpected<Error> refuse(const Code& code, std::string_view message) {
 
 std::unexpected<Error> unsupported(std::string_view feature) {
   return refuse(codes::not_implemented, fmt::format("This gateway does not support {}.", feature));
+}
+
+bool is_refused(const Error& error) { return error.xdata.contains(code_key); }
+
+void add_header(Error& error, std::string_view name, std::string_view value) {
+  Fields headers = headers_of(error);
+  headers.add(name, value);
+  error.xdata.set_text(headers_key, headers.to_record());
+}
+
+Fields headers_of(const Error& error) {
+  return Fields::parse_query(error.xdata.get_text(headers_key).value_or("")).value_or(Fields{});
 }
 
 Code code_of(const Error& error) {
@@ -70,7 +83,7 @@ Code code_of(const Error& error) {
 
 // The detail of a failed fop may name bricks and gfids, so it goes only to the log.
 std::string message_of(const Error& error) {
-  if (error.xdata.contains(code_key)) return error.detail;
+  if (is_refused(error)) return error.detail;
   return fmt::format("The volume reports: {}.{}", describe(error.code), remedy_for(error));
 }
 

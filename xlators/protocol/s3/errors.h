@@ -6,6 +6,7 @@
 
 #include "core/result.h"
 #include "protocol/fops/gone.h"
+#include "xlators/protocol/s3/text/fields.h"
 
 namespace ashlar::s3 {
 
@@ -62,6 +63,7 @@ inline constexpr Code no_such_key{"NoSuchKey", 404};
 inline constexpr Code no_such_policy{"NoSuchBucketPolicy", 404};
 inline constexpr Code no_such_tag_set{"NoSuchTagSet", 404};
 inline constexpr Code no_such_upload{"NoSuchUpload", 404};
+inline constexpr Code no_such_version{"NoSuchVersion", 404};
 inline constexpr Code not_implemented{"NotImplemented", 501};
 inline constexpr Code object_parent_is_file{"ObjectParentIsFile", 409};
 inline constexpr Code precondition_failed{"PreconditionFailed", 412};
@@ -77,6 +79,12 @@ inline constexpr Code time_too_skewed{"RequestTimeTooSkewed", 403};
 std::unexpected<Error> refuse(const Code& code, std::string_view message);
 /// Returns the error NotImplemented, with a message that names the feature.
 std::unexpected<Error> unsupported(std::string_view feature);
+
+/// Whether the error comes from `refuse`, and not from a fop.
+bool is_refused(const Error& error);
+/// Adds a header to the reply that reports the error.
+void add_header(Error& error, std::string_view name, std::string_view value);
+Fields headers_of(const Error& error);
 
 /// Returns the code that `refuse` was given, or the code for the errno of a failed fop. The name is
 /// valid as long as the error.

@@ -21,7 +21,7 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false, encrypted = false, older_nodes = false;
+    bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -37,6 +37,8 @@ class Gateway final : public Xlator {
         key(access_keys_option, &Options::access_keys,
             "The access keys with their secrets and identities"),
         key("worm", &Options::worm, "The volume has features.worm, so uploads are refused"),
+        key("worm-file-level", &Options::worm_file_level,
+            "The volume has features.worm-file-level, so versioning cannot be enabled"),
         key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
         key("older-nodes", &Options::older_nodes,
             "Some nodes would ignore the settings of buckets, so none can be stored"),
@@ -112,6 +114,7 @@ class Gateway final : public Xlator {
   static Result<std::shared_ptr<const Settings>> settings_of(const Options& options) {
     Settings settings{.domain = lowercase(options.domain)};
     settings.is_worm = options.worm;
+    settings.has_file_level_worm = options.worm_file_level;
     settings.is_encrypted = options.encrypted;
     settings.has_older_nodes = options.older_nodes;
     TRY(settings.keys, parse_access_keys(options.access_keys));

@@ -115,7 +115,7 @@ void Response::send_error(const Error& error, std::string_view resource) {
   xml.text("Message", message);
   xml.text("Resource", percent_encode(resource, "/%"));
   xml.text("RequestId", request_id_);
-  headers = {};
+  headers = headers_of(error);
   // Python's HTTP client misreads the next reply if an empty body was never invited.
   closes_ |= !is_invited_ && head_.headers.has("expect");
   (void)send_xml(xml.finish(), code.status);  // a failure has closed the connection

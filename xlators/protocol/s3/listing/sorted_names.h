@@ -33,6 +33,8 @@ class SortedNames {
   std::size_t lower_bound(std::string_view name) const;
   /// Whether the directory has more names after the last one here.
   bool is_cut() const { return !last_.empty(); }
+  /// If is_cut(): the names are complete up to this one.
+  const std::string& last() const { return last_; }
   /// If is_cut(): the lowest of the further names is not below this.
   std::string next() const { return last_ + '\x01'; }
   /// Whether a walk from `name` on can begin with these names.

@@ -7,6 +7,7 @@
 #include "core/name_text.h"
 #include "core/units.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/store/visibility.h"
 
 namespace ashlar::s3 {
@@ -69,18 +70,9 @@ class Walk {
     return directory && *directory ? enter(**directory, path) : Void{};
   }
 
-  /// Returns the lowest name in the directory that can lead to an item.
-  std::string first_name(const std::string& path) const {
-    std::string name = query_.prefix.starts_with(path) ? query_.prefix.substr(path.size()) : "";
-    if (!query_.marker.starts_with(path)) return name;
-    const std::string rest = query_.marker.substr(path.size());
-    const std::size_t slash = rest.find('/');
-    return std::max(name, slash == std::string::npos ? rest : rest.substr(0, slash + 1));
-  }
-
   Result<Void> enter(const Node& directory, const std::string& path) {
     const std::size_t depth = stack_.size();
-    TRY_VOID(push(directory, path, first_name(path)));
+    TRY_VOID(push(directory, path, first_name(query_, path)));
     if (path.empty() || !path.starts_with(query_.prefix) || path <= query_.marker) return Void{};
     const bool has_keys = stack_.size() > depth && has_key_name(*stack_.back().entries.names);
     TRY(std::optional<ObjectMetadata> metadata,
@@ -151,10 +143,16 @@ class Walk {
     return false;
   }
 
+  std::string version_id_of(const Node& file) const {
+    if (!bucket_.settings().has_versions()) return {};
+    return current_version_id(file.stat, file.xattrs.get_bytes(xattrs::metadata));
+  }
+
   void add_file(const Cursor& cursor, const std::string& name, const std::string& key) {
     const auto known = cursor.entries.files.find(name);
     if (known != cursor.entries.files.end() && is_surely_readable(files_, known->second)) {
-      items_.push_back({key, metadata_of(known->second), known->second.stat.uid});
+      items_.push_back(
+          {key, metadata_of(known->second), known->second.stat.uid, version_id_of(known->second)});
       return;
     }
     pending_.push_back({items_.size(), Loc::of(cursor.directory.inode, name)});
@@ -173,6 +171,7 @@ class Walk {
       }
       TRY(item.object, visible_metadata(files_, **node));
       item.uid = (*node)->stat.uid;
+      item.version_id = version_id_of(**node);
       return Void{};
     }));
     pending_.clear();
@@ -217,6 +216,14 @@ class Walk {
 };
 
 }  // namespace
+
+std::string first_name(const ListQuery& query, const std::string& path) {
+  std::string name = query.prefix.starts_with(path) ? query.prefix.substr(path.size()) : "";
+  if (!query.marker.starts_with(path)) return name;
+  const std::string rest = query.marker.substr(path.size());
+  const std::size_t slash = rest.find('/');
+  return std::max(name, slash == std::string::npos ? rest : rest.substr(0, slash + 1));
+}
 
 std::string_view common_prefix(std::string_view key, std::string_view prefix,
                                std::string_view delimiter) {

@@ -15,8 +15,12 @@ struct ListQuery {
 
 struct ListItem {
   std::string key;
-  std::optional<ObjectMetadata> object;  ///< Missing for a common prefix.
+  std::optional<ObjectMetadata> object;  ///< Of the current version.
   std::uint32_t uid = 0;
+  std::string version_id = {};  ///< Of a file, if the bucket has versions.
+  bool has_history = false;     ///< Only list_keys() sets it.
+
+  bool is_common_prefix() const { return !object && !has_history; }
 };
 
 struct ListPage {
@@ -28,6 +32,9 @@ struct ListPage {
 /// errors  acces: the caller may not read the bucket · notconn: a subvolume is down
 Result<ListPage> list_page(const Bucket& bucket, DirectoryReader& reader, const ListQuery& query);
 
+/// Returns the lowest name in a directory that can lead to an item.
+/// path  of the directory; it is empty or ends with a slash
+std::string first_name(const ListQuery& query, const std::string& path);
 /// Returns the key up to the first delimiter after the prefix, or an empty text if there is none.
 std::string_view common_prefix(std::string_view key, std::string_view prefix,
                                std::string_view delimiter);

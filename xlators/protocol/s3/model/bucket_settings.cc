@@ -13,15 +13,31 @@ bool read_setting(const Field& field, BucketSettings& settings) {
     if (policy) settings.policy = std::move(*policy);
     return policy.has_value();
   }
+  if (field.name == "versioning") {
+    settings.versioning = parse_versioning(field.value).value_or(Versioning::never);
+    return settings.has_versions();
+  }
   return field.name == "bucket" || field.name == "version";
 }
 
 }  // namespace
 
+std::string_view status_text(Versioning versioning) {
+  if (versioning == Versioning::never) return "";
+  return versioning == Versioning::enabled ? "Enabled" : "Suspended";
+}
+
+std::optional<Versioning> parse_versioning(std::string_view status) {
+  for (const Versioning versioning : {Versioning::enabled, Versioning::suspended})
+    if (status == status_text(versioning)) return versioning;
+  return {};
+}
+
 std::string BucketSettings::encode(const Gfid& gfid) const {
   Fields record;
   record.add("bucket", gfid.text());
   if (policy) record.add("policy", policy->text);
+  if (has_versions()) record.add("versioning", status_text(versioning));
   record.add("version", "1");  // last, so that a text that was cut off is invalid
   return record.to_record();
 }

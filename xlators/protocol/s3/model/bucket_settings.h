@@ -1,6 +1,7 @@
 // The settings of a bucket, and their stored form (docs/internals/s3-versions.md).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,8 +11,19 @@
 
 namespace ashlar::s3 {
 
+enum class Versioning : std::uint8_t { never, enabled, suspended };
+/// Returns S3's word for the state, which is empty for `never`.
+std::string_view status_text(Versioning versioning);
+/// Reads "Enabled" or "Suspended".
+std::optional<Versioning> parse_versioning(std::string_view status);
+
 struct BucketSettings {
   std::optional<BucketPolicy> policy;
+  Versioning versioning = Versioning::never;
+
+  bool has_versions() const { return versioning != Versioning::never; }
+  /// Whether an upload stores the same xattrs under both settings.
+  bool stamps_like(const BucketSettings& other) const { return versioning == other.versioning; }
 
   /// gfid  of the bucket
   std::string encode(const Gfid& gfid) const;

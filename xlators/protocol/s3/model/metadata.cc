@@ -97,6 +97,7 @@ std::string ObjectMetadata::encode() const {
   record.add_number("size", size);
   record.add("mtime", fmt::format("{}.{:09}", mtime.sec, mtime.nsec));
   record.add("etag", etag);
+  if (is_versioned) record.add("versioned", "1");
   checksum.store(record);
   if (!upload_id.empty()) record.add("upload", upload_id);
   for (const PartRun& run : parts)
@@ -119,7 +120,8 @@ std::optional<ObjectMetadata> ObjectMetadata::decode(std::string_view xattr) {
                         .checksum = *std::move(checksum),
                         .upload_id = std::string(record->get("upload")),
                         .parts = *std::move(parts),
-                        .headers = stored_headers_in(*record)};
+                        .headers = stored_headers_in(*record),
+                        .is_versioned = record->has("versioned")};
 }
 
 std::optional<ObjectMetadata> ObjectMetadata::of(const Iatt& stat,
@@ -128,7 +130,11 @@ std::optional<ObjectMetadata> ObjectMetadata::of(const Iatt& stat,
   // The mtime of a directory changes with its entries, and says nothing about the object.
   if (stat.is_dir() && stored && stored->size == 0) return stored;
   if (!stat.is_regular()) return {};
-  if (stored && stored->size == stat.size && stored->mtime == stat.mtime) return stored;
+  if (stored && stored->describes(stat)) return stored;
+  return derived(stat);
+}
+
+ObjectMetadata ObjectMetadata::derived(const Iatt& stat) {
   const std::string identity =
       fmt::format("{} {} {}.{:09}", stat.gfid.text(), stat.size, stat.mtime.sec, stat.mtime.nsec);
   // The dash tells clients that this is not the MD5 digest of the contents.

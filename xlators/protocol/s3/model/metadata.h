@@ -45,10 +45,16 @@ struct ObjectMetadata {
   /// Empty also if the parts have more different sizes than an xattr can hold.
   std::vector<PartRun> parts;
   Fields headers;
+  /// Versioning was enabled at the upload. Otherwise the object is a null version.
+  bool is_versioned = false;
 
   /// Returns the stored metadata if it is still valid for the file, and otherwise metadata with a
   /// derived ETag and no headers. A directory without valid metadata is no object.
   static std::optional<ObjectMetadata> of(const Iatt& stat, std::optional<std::string_view> xattr);
+  /// Returns the metadata of a regular file that has no valid stored metadata.
+  static ObjectMetadata derived(const Iatt& stat);
+  /// Whether the file still has the size and the mtime of the upload.
+  bool describes(const Iatt& stat) const { return size == stat.size && mtime == stat.mtime; }
   static std::optional<ObjectMetadata> decode(std::string_view xattr);
   std::string encode() const;
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -84,9 +85,8 @@ Result<CopySource> CopySource::parse(std::string_view header) {
 }
 
 Result<Void> check_version_id(std::optional<std::string_view> id) {
-  if (!id || *id == "null") return Void{};
-  return refuse(codes::invalid_argument,
-                "This gateway does not support versioning, so the only version ID is null.");
+  if (!id || *id == null_id || is_digest_id(*id)) return Void{};
+  return refuse(codes::invalid_argument, "A version ID is null, or has 32 hexadecimal digits.");
 }
 
 }  // namespace ashlar::s3

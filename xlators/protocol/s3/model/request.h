@@ -32,7 +32,7 @@ struct CopySource {
   static Result<CopySource> parse(std::string_view header);
 };
 
-/// Every object has one version, whose ID is "null". errors  InvalidArgument: another ID
+/// errors  InvalidArgument: no version can have this ID
 Result<Void> check_version_id(std::optional<std::string_view> id);
 
 }  // namespace ashlar::s3

@@ -10,6 +10,7 @@
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -27,11 +28,18 @@ Result<OpenSource> open_copy_source(const Exchange& exchange, const CopySource& 
   TRY(bucket, load_settings(bucket));
   TRY(bucket,
       authorize(exchange, bucket, name.version_id ? "GetObjectVersion" : "GetObject", name.key));
-  TRY(OpenObject source, bucket.open_object(name.key, true));
-  if (evaluate_read_conditions(headers, "x-amz-copy-source-", source.metadata) !=
+  Result<OpenObject> source = open_version(bucket, name.key, name.version_id, true);
+  // The headers about a delete marker would seem to describe the destination.
+  if (!source && code_of(source.error()) == codes::no_such_key) return key_not_found();
+  if (!source && code_of(source.error()) == codes::method_not_allowed)
+    return refuse(codes::invalid_request, "The source of a copy must not be a delete marker.");
+  if (!source) return std::unexpected(source.error());
+  if (evaluate_read_conditions(headers, "x-amz-copy-source-", source->metadata) !=
       ReadVerdict::proceed)
     return condition_failed();
-  return OpenSource{std::move(source), bucket.files()};
+  if (!source->version_id.empty())
+    exchange.response.headers.add("x-amz-copy-source-version-id", source->version_id);
+  return OpenSource{*std::move(source), bucket.files()};
 }
 
 Result<ContentDigests> copy_data(const Exchange& exchange, const OpenSource& source,
@@ -94,10 +102,13 @@ Result<Void> copy_object(Exchange& exchange) {
   const bool is_onto_itself = name.bucket == request.bucket && name.key == request.key;
   if (kind == nullptr) kind = source.metadata.checksum.kind;
   const bool keeps_data = is_onto_itself && kind == source.metadata.checksum.kind;
-  if (keeps_data && !replaces_headers)
+  const bool names_version = name.version_id && !source.version_id.empty();
+  if (keeps_data && !replaces_headers && !names_version)
     return refuse(codes::invalid_request,
                   "A copy of an object onto itself needs the x-amz-metadata-directive REPLACE.");
-  if (keeps_data) {
+  // A version never changes. The second test covers versioning that was enabled a moment ago.
+  const bool is_version = !source.version_id.empty() || source.metadata.is_versioned;
+  if (keeps_data && (!is_version || key.is_directory())) {
     TRY_VOID(rewrite_xattrs(bucket.files(), source, object));
   } else {
     TRY_VOID(check_destination(bucket, key, object.condition));
@@ -107,6 +118,7 @@ Result<Void> copy_object(Exchange& exchange) {
       });
     }));
   }
+  add_upload_headers(exchange, object);
   XmlWriter xml("CopyObjectResult");
   xml.text("LastModified", iso_date(object.metadata.mtime.sec));
   xml.text("ETag", in_quotes(object.metadata.etag));

@@ -14,29 +14,22 @@ namespace {
 
 /// The paths that may need pruning, each with the identity of a deletion below it.
 using PathSet = std::map<std::vector<std::string>, Bucket>;
+using Outcomes = std::vector<Result<Deleted>>;
 
-/// A key that cannot exist counts as deleted.
+/// Carries out deletions of one key, of which either all or none name a version. A key that cannot
+/// exist counts as deleted.
 /// emptied  gets the path that may need pruning
-Result<Absence> delete_key(const Bucket& bucket, std::string_view text,
-                           const DeleteCondition& condition, PathSet& emptied) {
-  const Result<Key> key = Key::parse(text);
-  if (!key) return Absence::durable;
-  TRY(const Absence absence, remove_object(bucket, *key, condition));
-  emptied.emplace(prune_path(*key), bucket);
-  return absence;
-}
-
-Result<Absence> delete_listed(const Exchange& exchange, const Bucket& found,
-                              const XmlElement& object, PathSet& emptied) {
-  const std::optional<std::string_view> version_id = object.text_of("VersionId");
-  TRY_VOID(check_version_id(version_id));
+Result<Outcomes> delete_key(const Exchange& exchange, const Bucket& found, std::string_view text,
+                            std::vector<Deletion>& deletions, PathSet& emptied) {
+  const bool is_by_id = deletions.front().version_id.has_value();
   TRY(const Bucket bucket,
-      authorize(exchange, found, version_id ? "DeleteObjectVersion" : "DeleteObject",
-                *object.text_of("Key")));
-  TRY(const DeleteCondition condition,
-      DeleteCondition::parse(object.text_of("ETag"), object.text_of("Size"),
-                             object.text_of("LastModifiedTime")));
-  return delete_key(bucket, *object.text_of("Key"), condition, emptied);
+      authorize(exchange, found, is_by_id ? "DeleteObjectVersion" : "DeleteObject", text));
+  const Result<Key> key = Key::parse(text);
+  if (!key) return Outcomes(deletions.size(), Deleted{Absence::durable});
+  Outcomes outcomes = remove_versions(bucket, *key, deletions);
+  if (std::ranges::any_of(outcomes, [](const Result<Deleted>& one) { return one.has_value(); }))
+    emptied.emplace(prune_path(*key), bucket);
+  return outcomes;
 }
 
 Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root) {
@@ -52,61 +45,115 @@ Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root)
   return objects;
 }
 
+Result<Deletion> listed_deletion(const XmlElement& object) {
+  Deletion deletion{.version_id = object.text_of("VersionId")};
+  TRY_VOID(check_version_id(deletion.version_id));
+  TRY(deletion.condition, DeleteCondition::parse(object.text_of("ETag"), object.text_of("Size"),
+                                                 object.text_of("LastModifiedTime")));
+  return deletion;
+}
+
+/// Deletions that share one reading of their key's history.
+struct DeletionGroup {
+  std::string_view key;
+  std::vector<Deletion> deletions;
+  std::vector<std::size_t> positions;  ///< In the request.
+};
+
+/// outcomes  gets the error of each object that is malformed
+std::vector<DeletionGroup> group_deletions(const std::vector<const XmlElement*>& objects,
+                                           Outcomes& outcomes) {
+  std::vector<DeletionGroup> groups;
+  std::map<std::pair<std::string_view, bool>, std::size_t> indexes;
+  for (std::size_t i = 0; i < objects.size(); ++i) {
+    Result<Deletion> deletion = listed_deletion(*objects[i]);
+    if (!deletion) {
+      outcomes[i] = std::unexpected(deletion.error());
+      continue;
+    }
+    const std::string_view key = *objects[i]->text_of("Key");
+    const auto [index, is_new] =
+        indexes.try_emplace({key, deletion->version_id.has_value()}, groups.size());
+    if (is_new) groups.push_back({key});
+    groups[index->second].deletions.push_back(*std::move(deletion));
+    groups[index->second].positions.push_back(i);
+  }
+  return groups;
+}
+
 /// One sync serves all keys that need one. If it fails, they get its error.
-void sync_outcomes(const Bucket& bucket, std::vector<Result<Absence>>& outcomes) {
-  const auto needs_sync = [](const Result<Absence>& one) {
-    return one && *one == Absence::needs_sync;
+void sync_outcomes(const Bucket& bucket, Outcomes& outcomes) {
+  const auto needs_sync = [](const Result<Deleted>& one) {
+    return one && one->absence == Absence::needs_sync;
   };
   if (std::ranges::none_of(outcomes, needs_sync)) return;
   if (const Result<Void> synced = sync_removals(bucket); !synced)
-    std::ranges::replace_if(outcomes, needs_sync, Result<Absence>(std::unexpected(synced.error())));
+    std::ranges::replace_if(outcomes, needs_sync, Result<Deleted>(std::unexpected(synced.error())));
+}
+
+Result<Void> delete_listed(const Exchange& exchange, const Bucket& bucket,
+                           const std::vector<const XmlElement*>& objects, Outcomes& outcomes) {
+  std::vector<DeletionGroup> groups = group_deletions(objects, outcomes);
+  PathSet emptied;
+  Result<Void> done = for_each_in_parallel(groups.size(), [&](std::size_t index) {
+    DeletionGroup& group = groups[index];
+    const Result<Outcomes> own = delete_key(exchange, bucket, group.key, group.deletions, emptied);
+    for (std::size_t i = 0; i < group.positions.size(); ++i)
+      outcomes[group.positions[i]] = own ? (*own)[i] : std::unexpected(own.error());
+    return Void{};
+  });
+  for (const auto& [path, view] : emptied) view.prune(path);
+  sync_outcomes(bucket, outcomes);
+  return done;
+}
+
+void write_outcome(XmlWriter& xml, const XmlElement& object, const Result<Deleted>& outcome) {
+  xml.open(outcome ? "Deleted" : "Error");
+  xml.text("Key", *object.text_of("Key"));
+  if (const auto version = object.text_of("VersionId")) xml.text("VersionId", *version);
+  if (!outcome) {
+    xml.text("Code", code_of(outcome.error()).name);
+    xml.text("Message", message_of(outcome.error()));
+  } else if (!outcome->marker_id.empty()) {
+    xml.boolean("DeleteMarker", true);
+    xml.text("DeleteMarkerVersionId", outcome->marker_id);
+  }
+  xml.close();
 }
 
 }  // namespace
 
 Result<Void> delete_object(Exchange& exchange) {
   const Fields& headers = exchange.request.headers;
-  TRY(const Bucket bucket, exchange.bucket());
+  TRY(const Bucket bucket, exchange.find_bucket());
   if (headers.has("if-none-match") || headers.has("if-unmodified-since"))
     return unsupported("If-None-Match and If-Unmodified-Since on a deletion");
-  TRY(const DeleteCondition condition,
+  std::vector<Deletion> deletions{{.version_id = exchange.version_id()}};
+  TRY(deletions.front().condition,
       DeleteCondition::parse(headers.find("if-match"), headers.find("x-amz-if-match-size"),
                              headers.find("x-amz-if-match-last-modified-time")));
   PathSet emptied;
-  TRY(const Absence absence, delete_key(bucket, exchange.request.key, condition, emptied));
+  TRY(Outcomes outcomes, delete_key(exchange, bucket, exchange.request.key, deletions, emptied));
+  TRY(const Deleted deleted, std::move(outcomes.front()));
   for (const auto& [path, view] : emptied) view.prune(path);
-  if (absence == Absence::needs_sync) TRY_VOID(sync_removals(bucket));
+  if (deleted.absence == Absence::needs_sync) TRY_VOID(sync_removals(bucket));
+  if (!deleted.marker_id.empty()) exchange.response.headers.add("x-amz-delete-marker", "true");
+  if (bucket.settings().has_versions())
+    exchange.add_version_header(exchange.version_id().value_or(deleted.marker_id));
   return exchange.response.send_empty(204);
 }
 
 Result<Void> delete_objects(Exchange& exchange) {
-  TRY(const Bucket bucket, exchange.find_bucket());  // the policy decides for each key
+  TRY(const Bucket bucket, exchange.find_bucket());
   TRY(const XmlElement root, parse_xml(exchange.document, "Delete"));
   TRY(const std::vector<const XmlElement*> objects, objects_to_delete(root));
-  std::vector<Result<Absence>> outcomes(objects.size());
-  TRY_VOID(exchange.response.keep_client_waiting([&] {
-    PathSet emptied;
-    Result<Void> done = for_each_in_parallel(objects.size(), [&](std::size_t i) {
-      outcomes[i] = delete_listed(exchange, bucket, *objects[i], emptied);
-      return Void{};
-    });
-    for (const auto& [path, view] : emptied) view.prune(path);
-    sync_outcomes(bucket, outcomes);
-    return done;
-  }));
+  Outcomes outcomes(objects.size());
+  TRY_VOID(exchange.response.keep_client_waiting(
+      [&] { return delete_listed(exchange, bucket, objects, outcomes); }));
   const bool is_quiet = lowercase(trim(root.text_of("Quiet").value_or(""))) == "true";
   XmlWriter xml("DeleteResult");
-  for (std::size_t i = 0; i < objects.size(); ++i) {
-    if (outcomes[i] && is_quiet) continue;
-    xml.open(outcomes[i] ? "Deleted" : "Error");
-    xml.text("Key", *objects[i]->text_of("Key"));
-    if (const auto version = objects[i]->text_of("VersionId")) xml.text("VersionId", *version);
-    if (!outcomes[i]) {
-      xml.text("Code", code_of(outcomes[i].error()).name);
-      xml.text("Message", message_of(outcomes[i].error()));
-    }
-    xml.close();
-  }
+  for (std::size_t i = 0; i < objects.size(); ++i)
+    if (!outcomes[i] || !is_quiet) write_outcome(xml, *objects[i], outcomes[i]);
   return exchange.response.send_xml(xml.finish());
 }
 

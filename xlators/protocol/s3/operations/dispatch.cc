@@ -3,6 +3,7 @@
 
 #include "core/name_text.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/operations/unsupported.h"
@@ -25,7 +26,7 @@ enum RouteFlags : std::uint16_t {
   has_copy_source = 32,
   /// It writes to a temporary file.
   is_upload = 64,
-  /// With a versionId, its action has "ObjectVersion" in place of "Object".
+  /// It takes a versionId, with which its action has "ObjectVersion" in place of "Object".
   has_version_action = 128,
 };
 
@@ -39,7 +40,6 @@ struct Route {
   std::string_view action = {};
 };
 
-Result<Void> refuse_versioning(Exchange&) { return unsupported("versioning"); }
 Result<Void> refuse_other_service(Exchange&) { return unsupported("IAM and STS"); }
 
 // clang-format off
@@ -100,7 +100,7 @@ constexpr Route routes[] = {
     {"DeleteBucketTagging", "DELETE", Target::bucket, "tagging", delete_tagging, 0,
      "PutBucketTagging"},
     {"GetBucketVersioning", "GET", Target::bucket, "versioning", get_bucket_versioning},
-    {"PutBucketVersioning", "PUT", Target::bucket, "versioning", refuse_versioning},
+    {"PutBucketVersioning", "PUT", Target::bucket, "versioning", put_bucket_versioning, has_document},
     {"GetBucketConfiguration", "GET", Target::bucket, absent_configuration, get_configuration},
     {"DeleteBucketConfiguration", "DELETE", Target::bucket, absent_configuration,
      delete_configuration},
@@ -131,7 +131,10 @@ Result<const Route*> find_route(const Request& request) {
       continue;
     if (request.query.has("partNumber") && (route.flags & takes_part_number) == 0)
       return refuse(codes::invalid_argument, "This operation takes no partNumber.");
-    TRY_VOID(check_version_id(request.query.find("versionId")));
+    const std::optional<std::string_view> version_id = request.query.find("versionId");
+    if (version_id.value_or(null_id) != null_id && (route.flags & has_version_action) == 0)
+      return refuse(codes::invalid_argument, "This operation takes no versionId.");
+    TRY_VOID(check_version_id(version_id));
     return &route;
   }
   return refuse(codes::method_not_allowed, "The method is not allowed for this resource.");

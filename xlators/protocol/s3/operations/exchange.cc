@@ -135,6 +135,10 @@ void Exchange::add_checksum_headers(const Checksum& checksum, bool with_type) co
   if (with_type) response.headers.add("x-amz-checksum-type", checksum.type());
 }
 
+void Exchange::add_version_header(std::string_view id) const {
+  if (!id.empty()) response.headers.add("x-amz-version-id", id);
+}
+
 std::string Exchange::location_of(std::string_view key) const {
   return fmt::format("{}://{}{}/{}", is_https ? "https" : "http", request.headers.get("host"),
                      request.has_bucket_in_host ? "" : "/" + request.bucket,

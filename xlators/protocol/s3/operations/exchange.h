@@ -20,7 +20,7 @@ struct Settings {
   std::vector<AccessKey> keys;
   std::string domain;
   std::vector<std::string> public_buckets;
-  bool is_worm = false;
+  bool is_worm = false, has_file_level_worm = false;
   /// The volume has storage.require-encryption.
   bool is_encrypted = false;
   /// Some nodes run a release whose gateways would ignore the settings of buckets.
@@ -73,6 +73,7 @@ struct Exchange {
   MemoryBudget::Reservation document_memory = {};
 
   std::int64_t now_s() const { return shared.gateway.lane().wall_time().sec; }
+  std::optional<std::string_view> version_id() const { return request.query.find("versionId"); }
   Files files() const { return shared.files_of(authentication.key); }
   /// Names the key, or the address of an unsigned request, for the limits that callers share.
   std::string caller() const;
@@ -109,6 +110,8 @@ struct Exchange {
   void write_user(XmlWriter& xml, std::string_view element, std::uint32_t uid) const;
   /// Adds the headers of a checksum to the reply, if there is a checksum.
   void add_checksum_headers(const Checksum& checksum, bool with_type) const;
+  /// Adds x-amz-version-id to the reply, unless the ID is empty.
+  void add_version_header(std::string_view id) const;
   /// The URL of an object in the request's bucket, as the client would write it.
   std::string location_of(std::string_view key) const;
 };

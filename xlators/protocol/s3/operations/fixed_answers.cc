@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/operations/unsupported.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -12,7 +13,9 @@ Result<std::uint32_t> owner_of_target(const Exchange& exchange, const Bucket& bu
     TRY_VOID(bucket.files().check_readable(bucket.node().inode));
     return bucket.node().stat.uid;
   }
-  TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));
+  TRY(const OpenObject object,
+      open_version(bucket, exchange.request.key, exchange.version_id(), false));
+  exchange.add_version_header(object.version_id);
   return object.node.stat.uid;
 }
 
@@ -22,11 +25,6 @@ Result<std::uint32_t> owner_of_target(const Exchange& exchange, const Bucket& bu
 Result<Void> get_bucket_location(Exchange& exchange) {
   TRY_VOID(exchange.bucket());
   return exchange.response.send_xml(XmlWriter("LocationConstraint").finish());
-}
-
-Result<Void> get_bucket_versioning(Exchange& exchange) {
-  TRY_VOID(exchange.readable_bucket());
-  return exchange.response.send_xml(XmlWriter("VersioningConfiguration").finish());
 }
 
 Result<Void> get_acl(Exchange& exchange) {

@@ -7,6 +7,7 @@
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -95,11 +96,13 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
   const Request& request = exchange.request;
   Response& response = exchange.response;
   const bool wants_data = request.method == "GET";
-  TRY(const OpenObject object, bucket.open_object(request.key, wants_data));
+  TRY(const OpenObject object,
+      open_version(bucket, request.key, exchange.version_id(), wants_data));
   const ObjectMetadata& metadata = object.metadata;
   const ReadVerdict verdict = evaluate_read_conditions(request.headers, "", metadata);
   if (verdict == ReadVerdict::failed) return condition_failed();
   response.headers = {};
+  exchange.add_version_header(object.version_id);
   response.headers.add("ETag", in_quotes(metadata.etag));
   response.headers.add("Last-Modified", http_date(metadata.mtime.sec));
   if (verdict == ReadVerdict::not_modified) {

@@ -2,11 +2,12 @@
 #include <fmt/core.h>
 
 #include "xlators/protocol/s3/errors.h"
-#include "xlators/protocol/s3/listing/walk.h"
+#include "xlators/protocol/s3/listing/version_page.h"
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -34,7 +35,9 @@ class ListingReply {
   }
 
   /// For the listings that continue with a marker instead of a token.
-  Result<ListPage> page_after_marker(const Bucket& bucket) {
+  /// list  returns a ListPage or a VersionPage for `query`
+  template <class List>
+  auto page_after_marker(const Bucket& bucket, const List& list) -> decltype(list()) {
     RecentMarkers& markers = exchange_.shared.markers;
     const auto name_of = [&](std::string_view marker) {
       return digest_of(Algorithm::sha256,
@@ -43,7 +46,7 @@ class ListingReply {
                                    query.delimiter.size(), query.prefix, query.delimiter, marker));
     };
     query.began = markers.recall(name_of(query.marker)).value_or(query.began);
-    TRY(ListPage page, list_page(bucket, exchange_.shared.directories, query));
+    TRY(auto page, list());
     if (page.is_truncated) markers.remember(name_of(page.items.back().key), query.began);
     return page;
   }
@@ -66,26 +69,41 @@ class ListingReply {
     xml.close();
   }
 
-  /// element  Contents or Version
-  Result<Void> send(const ListPage& page, std::string_view element, bool shows_owners) {
+  template <class Page>
+  Result<Void> send(const Page& page, bool shows_owners) {
     xml.text("Name", exchange_.request.bucket);
     write_parameters("MaxKeys", page.is_truncated);
-    for (const ListItem& item : page.items)
-      if (item.object) write_object(item, element, shows_owners);
-    for (const ListItem& item : page.items)
+    for (const auto& item : page.items)
+      if (item.object) write_item(item, shows_owners);
+    for (const auto& item : page.items)
       if (!item.object) write_common_prefix(item.key);
     return exchange_.response.send_xml(xml.finish());
   }
 
  private:
-  void write_object(const ListItem& item, std::string_view element, bool shows_owner) {
-    const ObjectMetadata& object = *item.object;
-    xml.open(element);
+  void write_item(const ListItem& item, bool shows_owner) {
+    xml.open("Contents");
     key("Key", item.key);
-    if (element == "Version") {
-      xml.text("VersionId", "null");
-      xml.boolean("IsLatest", true);
+    write_object(item, shows_owner);
+    xml.close();
+  }
+
+  void write_item(const ListedVersion& item, bool shows_owner) {
+    xml.open(item.is_marker ? "DeleteMarker" : "Version");
+    key("Key", item.key);
+    xml.text("VersionId", item.version_id);
+    xml.boolean("IsLatest", item.is_latest);
+    if (item.is_marker) {
+      xml.text("LastModified", iso_date(item.object->mtime.sec));
+      exchange_.write_user(xml, "Owner", item.uid);
+    } else {
+      write_object(item, shows_owner);
     }
+    xml.close();
+  }
+
+  void write_object(const ListItem& item, bool shows_owner) {
+    const ObjectMetadata& object = *item.object;
     xml.text("LastModified", iso_date(object.mtime.sec));
     xml.text("ETag", in_quotes(object.etag));
     if (object.checksum) {
@@ -95,7 +113,6 @@ class ListingReply {
     xml.number("Size", object.size);
     if (shows_owner) exchange_.write_user(xml, "Owner", item.uid);
     xml.text("StorageClass", "STANDARD");
-    xml.close();
   }
 
   Exchange& exchange_;
@@ -135,16 +152,39 @@ Result<std::vector<UploadItem>> select_uploads(const Bucket& bucket,
   return items;
 }
 
+/// In a bucket that has never had versioning, each object is the only version of its key.
+Result<VersionPage> list_null_versions(const Bucket& bucket, DirectoryReader& reader,
+                                       const ListQuery& query) {
+  TRY(ListPage objects, list_page(bucket, reader, query));
+  VersionPage page{.is_truncated = objects.is_truncated};
+  page.items.reserve(objects.items.size());
+  for (ListItem& item : objects.items) {
+    item.version_id = null_id;
+    page.items.push_back({std::move(item), false, true});
+  }
+  return page;
+}
+
+Result<Void> check_version_marker(const Bucket& bucket, const ListQuery& query,
+                                  std::string_view marker) {
+  if (marker.empty()) return Void{};
+  if (!bucket.settings().has_versions()) return check_id_is_possible(bucket, marker);
+  if (query.marker.empty())
+    return refuse(codes::invalid_argument, "version-id-marker needs a key-marker.");
+  return parse_number(marker) ? Void{} : check_version_id(marker);
+}
+
 }  // namespace
 
 Result<Void> list_objects(Exchange& exchange) {
   ListingReply reply(exchange, "ListBucketResult");
   TRY(const Bucket bucket, exchange.bucket());
   TRY_VOID(reply.read_parameters("max-keys", "marker"));
-  TRY(const ListPage page, reply.page_after_marker(bucket));
+  const auto list = [&] { return list_page(bucket, exchange.shared.directories, reply.query); };
+  TRY(const ListPage page, reply.page_after_marker(bucket, list));
   reply.key("Marker", reply.query.marker);
   if (page.is_truncated) reply.key("NextMarker", page.items.back().key);
-  return reply.send(page, "Contents", true);
+  return reply.send(page, true);
 }
 
 Result<Void> list_objects_v2(Exchange& exchange) {
@@ -169,7 +209,7 @@ Result<Void> list_objects_v2(Exchange& exchange) {
     reply.xml.text("NextContinuationToken",
                    Continuation{reply.query.began, page.items.back().key}.encode());
   reply.xml.number("KeyCount", page.items.size());
-  return reply.send(page, "Contents", lowercase(parameters.get("fetch-owner")) == "true");
+  return reply.send(page, lowercase(parameters.get("fetch-owner")) == "true");
 }
 
 Result<Void> list_object_versions(Exchange& exchange) {
@@ -177,15 +217,23 @@ Result<Void> list_object_versions(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY_VOID(reply.read_parameters("max-keys", "key-marker"));
   const std::string_view version = exchange.request.query.get("version-id-marker");
-  if (!version.empty()) TRY_VOID(check_version_id(version));
-  TRY(const ListPage page, reply.page_after_marker(bucket));
+  TRY_VOID(check_version_marker(bucket, reply.query, version));
+  const bool has_versions = bucket.settings().has_versions();
+  const auto list = [&] {
+    DirectoryReader& reader = exchange.shared.directories;
+    return has_versions ? list_versions(bucket, reader, reply.query, version)
+                        : list_null_versions(bucket, reader, reply.query);
+  };
+  TRY(const VersionPage page, reply.page_after_marker(bucket, list));
   reply.key("KeyMarker", reply.query.marker);
   reply.xml.text("VersionIdMarker", version);
   if (page.is_truncated) {
     reply.key("NextKeyMarker", page.items.back().key);
-    reply.xml.text("NextVersionIdMarker", "null");
+    // An ID would be of no use to a client that deletes each page before it asks for the next.
+    reply.xml.text("NextVersionIdMarker",
+                   has_versions ? std::to_string(page.items.back().order_ns) : "null");
   }
-  return reply.send(page, "Version", true);
+  return reply.send(page, true);
 }
 
 Result<Void> list_multipart_uploads(Exchange& exchange) {

@@ -148,11 +148,13 @@ Result<Void> complete_multipart_upload(Exchange& exchange) {
   // The copy of the parts can use the memory that the document has reserved.
   std::string().swap(exchange.document);
   exchange.document_memory = {};
-  ObjectMetadata object;
+  NewObject stored;
   TRY_VOID(exchange.response.keep_client_waiting([&]() -> Result<Void> {
-    TRY(object, complete_upload(bucket, exchange.budget(), completion));
+    TRY(stored, complete_upload(bucket, exchange.budget(), completion));
     return Void{};
   }));
+  add_upload_headers(exchange, stored);
+  const ObjectMetadata& object = stored.metadata;
   XmlWriter xml("CompleteMultipartUploadResult");
   xml.text("Location", exchange.location_of(completion.key));
   xml.text("Bucket", bucket.name());

@@ -7,6 +7,7 @@
 #include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -66,7 +67,9 @@ Result<Void> get_object_attributes(Exchange& exchange) {
       check_further_action(exchange, bucket, exchange.action + "Attributes", exchange.request.key));
   TRY(const std::vector<std::string_view> names, wanted_attributes(headers));
   const auto is_wanted = [&](std::string_view name) { return std::ranges::count(names, name) > 0; };
-  TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));
+  TRY(const OpenObject object,
+      open_version(bucket, exchange.request.key, exchange.version_id(), false));
+  exchange.add_version_header(object.version_id);
   const ObjectMetadata& metadata = object.metadata;
   const ReadVerdict verdict = evaluate_read_conditions(headers, "", metadata);
   if (verdict == ReadVerdict::failed) return condition_failed();

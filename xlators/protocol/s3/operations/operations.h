@@ -13,7 +13,6 @@ Result<Void> delete_bucket(Exchange& exchange);
 
 // fixed_answers.cc
 Result<Void> get_bucket_location(Exchange& exchange);
-Result<Void> get_bucket_versioning(Exchange& exchange);
 Result<Void> get_acl(Exchange& exchange);
 Result<Void> put_acl(Exchange& exchange);
 Result<Void> get_configuration(Exchange& exchange);
@@ -26,6 +25,10 @@ Result<Void> get_bucket_policy(Exchange& exchange);
 Result<Void> get_bucket_policy_status(Exchange& exchange);
 Result<Void> put_bucket_policy(Exchange& exchange);
 Result<Void> delete_bucket_policy(Exchange& exchange);
+
+// versioning.cc
+Result<Void> get_bucket_versioning(Exchange& exchange);
+Result<Void> put_bucket_versioning(Exchange& exchange);
 
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -11,7 +12,8 @@ Result<Void> replace_tags(const Exchange& exchange, const Bucket& bucket, const 
   if (exchange.request.key.empty()) {
     TRY_VOID(bucket.check_owner());
   } else {
-    TRY(const Object object, bucket.find_object(exchange.request.key));
+    TRY(const Object object, find_version(bucket, exchange.request.key, exchange.version_id()));
+    exchange.add_version_header(object.version_id);
     inode = object.node.inode;
   }
   TRY_VOID(bucket.files().replace_xattr(inode, xattrs::tags, tags.to_record()));
@@ -28,7 +30,9 @@ Result<Void> get_tagging(Exchange& exchange) {
     if (tags.empty()) return refuse(codes::no_such_tag_set, "The bucket has no tags.");
   } else {
     TRY(const Bucket bucket, exchange.bucket());
-    TRY(const OpenObject object, bucket.open_object(exchange.request.key, false));
+    TRY(const OpenObject object,
+        open_version(bucket, exchange.request.key, exchange.version_id(), false));
+    exchange.add_version_header(object.version_id);
     tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
   }
   return exchange.response.send_xml(tags_to_xml(tags));

@@ -12,4 +12,8 @@ Result<Void> admit_upload(const Exchange& exchange, const Bucket& bucket, const 
   return Void{};
 }
 
+void add_upload_headers(const Exchange& exchange, const NewObject& object) {
+  exchange.add_version_header(object.version_id);
+}
+
 }  // namespace ashlar::s3

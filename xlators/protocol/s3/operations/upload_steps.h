@@ -11,4 +11,7 @@ namespace ashlar::s3 {
 Result<Void> admit_upload(const Exchange& exchange, const Bucket& bucket, const Key& key,
                           const NewObject& object);
 
+/// Adds the headers that tell the client what has become of its upload.
+void add_upload_headers(const Exchange& exchange, const NewObject& object);
+
 }  // namespace ashlar::s3

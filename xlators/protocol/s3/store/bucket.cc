@@ -1,7 +1,6 @@
 // Resolves keys, and keeps implicit directories in step with the objects in them.
 #include "xlators/protocol/s3/store/bucket.h"
 
-#include <fcntl.h>
 #include <fmt/core.h>
 
 #include "core/name_text.h"
@@ -9,6 +8,7 @@
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -50,6 +50,11 @@ Result<std::optional<ObjectMetadata>> directory_object(const Files& files, const
   if (!read || has_keys) return std::nullopt;
   return ObjectMetadata{.mtime = directory.stat.mtime,
                         .etag = to_hex(digest_of(Algorithm::md5, ""))};
+}
+
+std::unexpected<Error> key_is_directory() {
+  return refuse(codes::existing_object_is_directory,
+                "The key names a directory. Delete the objects below it, or choose another key.");
 }
 
 std::vector<std::string> full_path(const Key& key) {
@@ -112,7 +117,11 @@ Result<std::optional<Object>> Bucket::object_in(const InodePtr& directory, const
   TRY(std::optional<ObjectMetadata> metadata,
       key.is_directory() ? directory_object(files_, *node) : metadata_of(*node));
   if (!metadata) return std::nullopt;
-  return Object{*std::move(node), *std::move(metadata)};
+  Object object{*std::move(node), *std::move(metadata)};
+  if (settings_->has_versions())
+    object.version_id =
+        current_version_id(object.node.stat, object.node.xattrs.get_bytes(xattrs::metadata));
+  return object;
 }
 
 Result<Object> Bucket::find_object(std::string_view text) const {
@@ -123,19 +132,6 @@ Result<Object> Bucket::find_object(std::string_view text) const {
   TRY(std::optional<Object> object, object_in(directory->inode, *key));
   if (!object) return key_not_found();
   return *std::move(object);
-}
-
-Result<OpenObject> Bucket::open_object(std::string_view key, bool wants_data) const {
-  for (int restarts = 0;; ++restarts) {
-    TRY(Object object, find_object(key));
-    Result<FdPtr> fd = FdPtr();
-    if (wants_data && !object.node.stat.is_dir())
-      fd = files_.open(object.node.inode, O_RDONLY);
-    else if (const Result<Void> readable = files_.check_readable(object.node.inode); !readable)
-      fd = std::unexpected(readable.error());
-    if (fd) return OpenObject{std::move(object), *std::move(fd)};
-    if (!is_gone(fd.error()) || restarts == restarts_max) return std::unexpected(fd.error());
-  }
 }
 
 Result<Node> Bucket::ensure_directory(const InodePtr& parent, std::string_view name) const {
@@ -215,7 +211,9 @@ Result<Void> Bucket::try_prune(Path path) const {
     // An rmdir that fails costs distribute far more than this listing.
     TRY(const auto is_empty, unless_gone(is_empty_directory(files_, directory.inode)));
     if (!is_empty.value_or(true)) break;
-    TRY_VOID(remove_directory(chain[depth - 1].inode, path[depth - 1]));
+    const InodePtr& parent = chain[depth - 1].inode;
+    TRY_VOID(path.front() == own_directory_name ? remove_own_directory(parent, path[depth - 1])
+                                                : remove_directory(parent, path[depth - 1]));
   }
   return Void{};
 }

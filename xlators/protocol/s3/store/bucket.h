@@ -13,6 +13,8 @@ namespace ashlar::s3 {
 struct Object {
   Node node;  ///< With the xattr of the tags.
   ObjectMetadata metadata;
+  std::string version_id = {};  ///< Empty in a bucket that has never had versioning.
+  bool is_current = true;
 };
 
 /// An object whose data stays readable even if it is replaced or deleted.
@@ -53,9 +55,6 @@ class Bucket {
   Result<std::optional<Object>> object_in(const InodePtr& directory, const Key& key) const;
   /// The key need not be valid. errors  NoSuchKey
   Result<Object> find_object(std::string_view key) const;
-  /// As find_object, and checks that the caller may read it.
-  /// wants_data  whether to open the file
-  Result<OpenObject> open_object(std::string_view key, bool wants_data) const;
 
   /// Creates the missing directories of the path, and runs `work` in the last one. If `work` fails
   /// with ENOENT or ESTALE because the directory has been removed, it starts again.
@@ -89,6 +88,7 @@ std::optional<ObjectMetadata> metadata_of(const Node& node);
 /// made is such an object while it has no keys below it, because S3 has no other way to show it.
 /// The node needs the xattrs `metadata` and `implicit`. Suspends.
 Result<std::optional<ObjectMetadata>> directory_object(const Files& files, const Node& directory);
+std::unexpected<Error> key_is_directory();
 /// Returns the key's components including its name.
 std::vector<std::string> full_path(const Key& key);
 

@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "xlators/protocol/s3/errors.h"
-#include "xlators/protocol/s3/store/new_object.h"
+#include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/store/transfer.h"
 #include "xlators/protocol/s3/store/upload.h"
 #include "xlators/protocol/s3/text/encoding.h"
@@ -196,20 +196,22 @@ class Assembly {
   DataFileRecord layout_;
 };
 
-/// Returns the metadata of the object that an earlier request has made of this upload, if any.
-Result<std::optional<ObjectMetadata>> earlier_result(const Bucket& bucket,
-                                                     const Completion& completion) {
+/// Returns the object that an earlier request has made of this upload, if any.
+Result<std::optional<NewObject>> earlier_result(const Bucket& bucket,
+                                                const Completion& completion) {
   Result<Object> object = bucket.find_object(completion.key);
   if (!object && code_of(object.error()) != codes::no_such_key)
     return std::unexpected(object.error());
   if (!object || completion.upload_id.empty() || object->metadata.upload_id != completion.upload_id)
     return std::nullopt;
-  return std::move(object->metadata);
+  return NewObject{.metadata = object->metadata,
+                   .tags = tags_from_xattr(object->node.xattrs.get_bytes(xattrs::tags)),
+                   .version_id = object->metadata.is_versioned ? object->version_id : ""};
 }
 
-Result<ObjectMetadata> assemble(const Upload& upload, const Bucket& bucket,
-                                const MemoryBudget& budget, const Completion& completion) {
-  TRY(std::optional<ObjectMetadata> earlier, earlier_result(bucket, completion));
+Result<NewObject> assemble(const Upload& upload, const Bucket& bucket, const MemoryBudget& budget,
+                           const Completion& completion) {
+  TRY(std::optional<NewObject> earlier, earlier_result(bucket, completion));
   if (earlier) {
     // The upload still exists, so that request may have failed before the name was durable.
     TRY(const std::optional<Node> directory, bucket.find_directory(upload.key().parents()));
@@ -221,26 +223,26 @@ Result<ObjectMetadata> assemble(const Upload& upload, const Bucket& bucket,
   TRY(NewObject object, describe_object(upload, completion, parts));
   TRY_VOID(check_destination(bucket, upload.key(), object.condition));
   TRY_VOID(Assembly(upload, bucket.files(), budget, parts).publish_as(object, stored));
-  return std::move(object.metadata);
+  return object;
 }
 
 }  // namespace
 
-Result<ObjectMetadata> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
-                                       const Completion& completion) {
-  std::optional<ObjectMetadata> metadata;
+Result<NewObject> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
+                                  const Completion& completion) {
+  std::optional<NewObject> object;
   const Result<Void> outcome = Upload::with(
       bucket, completion.upload_id, completion.key, [&](const Upload& upload) -> Result<Void> {
-        TRY(metadata, assemble(upload, bucket, budget, completion));
+        TRY(object, assemble(upload, bucket, budget, completion));
         if (const Result<Void> removed = upload.remove(); !removed)
           bucket.files().log().warning("the completed upload {} stays until it expires: {}",
                                        upload.id(), describe(removed.error()));
         return Void{};
       });
   if (!outcome && code_of(outcome.error()) == codes::no_such_upload) {
-    TRY(metadata, earlier_result(bucket, completion));
+    TRY(object, earlier_result(bucket, completion));
   }
-  if (metadata) return *std::move(metadata);
+  if (object) return *std::move(object);
   return std::unexpected(outcome.error());
 }
 

@@ -3,7 +3,7 @@
 
 #include "xlators/protocol/s3/http/memory_budget.h"
 #include "xlators/protocol/s3/model/conditions.h"
-#include "xlators/protocol/s3/store/bucket.h"
+#include "xlators/protocol/s3/store/new_object.h"
 
 namespace ashlar::s3 {
 
@@ -26,9 +26,9 @@ struct Completion {
 };
 
 /// Publishes the object and removes the upload. If an earlier request has done so, it returns the
-/// same metadata. After a failure, the upload can be completed again. Suspends.
+/// same object. After a failure, the upload can be completed again. Suspends.
 /// errors  InvalidPart, EntityTooSmall, BadDigest, InvalidRequest · as Upload::with and publish
-Result<ObjectMetadata> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
-                                       const Completion& completion);
+Result<NewObject> complete_upload(const Bucket& bucket, const MemoryBudget& budget,
+                                  const Completion& completion);
 
 }  // namespace ashlar::s3

@@ -98,6 +98,13 @@ Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name,
   return std::move(reply.fd);
 }
 
+Result<Iatt> Files::create_empty(const InodePtr& directory, std::string_view name) const {
+  TRY(const Mknod::Reply reply,
+      send(Mknod{
+          .loc = Loc::of(directory, name), .mode = S_IFREG | 0600, .xdata = with_new_gfid({})}));
+  return reply.stat;
+}
+
 Result<Void> Files::remove_own(const InodePtr& directory, std::string_view name) const {
   Unlink op{.loc = Loc::of(directory, name)};
   salvage::exempt(op.xdata);
@@ -176,11 +183,15 @@ Result<Void> Files::read_directory(const InodePtr& directory, const ReadOptions&
 }
 
 Result<Void> Files::with_lock(const InodePtr& directory, std::string_view name,
-                              const std::function<Result<Void>(const Files&)>& work) const {
+                              const std::function<Result<Void>(const Files&)>& work,
+                              const Dict& xdata) const {
   Files owner = *this;
   owner.call_.lk_owner = LkOwner::from_number(lane().random() | 1);
   owner.call_.locks_since = never;
-  Entrylk op{.loc = Loc::of(directory), .volume = lock_domain, .basename = std::string(name)};
+  Entrylk op{.loc = Loc::of(directory),
+             .volume = lock_domain,
+             .basename = std::string(name),
+             .xdata = xdata};
   const Result<XdataReply> granted = owner.send(op);
   Files locked = *this;
   locked.call_.locks_since = std::min(call_.locks_since, lane().now());

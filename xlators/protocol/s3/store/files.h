@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "core/sync.h"
 #include "protocol/fops/file_client.h"
 #include "protocol/names/gfid_sequence.h"
 
@@ -28,6 +29,8 @@ struct DirectoryState final : Slot {
   /// Of a bucket: the content of the file `settings_file`, which is never changed in place.
   std::shared_ptr<const BucketSettings> settings;
   Gfid settings_file;
+  /// Of the volume's root: limits the long histories that are in memory at a time.
+  Semaphore long_histories{2};
 };
 
 /// Every function that returns a Result suspends. None follows a symbolic link.
@@ -71,6 +74,8 @@ class Files : public FileClient {
                               Dict xattrs = {}) const;
   /// Creates a file that does not exist yet.
   Result<FdPtr> create(const InodePtr& directory, std::string_view name, std::uint32_t mode) const;
+  /// Creates an empty file that does not exist yet, without opening it.
+  Result<Iatt> create_empty(const InodePtr& directory, std::string_view name) const;
   /// Removes a file of the gateway's own, bypassing the recycle bin. It need not exist.
   Result<Void> remove_own(const InodePtr& directory, std::string_view name) const;
 
@@ -106,8 +111,10 @@ class Files : public FileClient {
 
   /// Runs `work` under an entry lock that excludes all gateways, but no other client. Fops that are
   /// sent through its argument fail if the lock has been lost with a connection.
+  /// xdata  of the ENTRYLK
   Result<Void> with_lock(const InodePtr& directory, std::string_view name,
-                         const std::function<Result<Void>(const Files& locked)>& work) const;
+                         const std::function<Result<Void>(const Files& locked)>& work,
+                         const Dict& xdata = {}) const;
 
  private:
   Dict with_new_gfid(Dict xdata) const;

@@ -6,16 +6,13 @@
 #include "protocol/s3/keys.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/replaced_rights.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/visibility.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/locked_key.h"
 
 namespace ashlar::s3 {
 namespace {
-
-std::unexpected<Error> key_is_directory() {
-  return refuse(codes::existing_object_is_directory,
-                "The key names a directory. Delete the objects below it, or choose another key.");
-}
 
 /// A file that stays behind is hidden, and a later listing removes it.
 void remove_temporary_name(const Files& files, const TemporaryFile& file) {
@@ -27,17 +24,23 @@ void remove_temporary_name(const Files& files, const TemporaryFile& file) {
                         describe(removed.error()));
 }
 
-/// Returns the gfid of the file for which the condition holds; the null gfid if the name is free.
-Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key& key,
-                        const WriteCondition& condition) {
-  TRY(const std::optional<Node> node,
-      files.find(directory, key.name(), {xattrs::metadata, keys::acl_access}));
+/// node  what has the key's name
+Result<Void> check_holder(const Files& files, const std::optional<Node>& node, const Key& key,
+                          const WriteCondition& condition) {
   if (node && node->stat.is_dir() && !key.is_directory()) return key_is_directory();
   std::optional<ObjectMetadata> current;
   if (node && condition.is_set()) {
     TRY(current, visible_metadata(files, *node));
   }
-  TRY_VOID(condition.check(current ? &*current : nullptr));
+  return condition.check(current ? &*current : nullptr);
+}
+
+/// Returns the gfid of the file for which the condition holds; the null gfid if the name is free.
+Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key& key,
+                        const WriteCondition& condition) {
+  TRY(const std::optional<Node> node,
+      files.find(directory, key.name(), {xattrs::metadata, keys::acl_access}));
+  TRY_VOID(check_holder(files, node, key, condition));
   return node ? node->stat.gfid : Gfid::null();
 }
 
@@ -57,7 +60,9 @@ Result<bool> stamp_and_sync(const Files& files, const FdPtr& fd, NewObject& obje
 
 /// The data of a small object travels with its mtime, so no flush comes first. A write that was
 /// retried can then change the mtime, but only before the first sync.
-Result<Void> store_attributes(const Files& files, const FdPtr& fd, NewObject& object) {
+Result<Void> store_attributes(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
+  const Files& files = bucket.files();
+  object.metadata.is_versioned = bucket.settings().versioning == Versioning::enabled;
   TRY(const bool is_valid, stamp_and_sync(files, fd, object));
   if (!is_valid) TRY_VOID(stamp_and_sync(files, fd, object));
   return Void{};
@@ -78,43 +83,84 @@ Result<Void> rename_into_place(const Files& files, const Key& key, const Tempora
   return std::unexpected(reply.error());
 }
 
-Result<Void> take_free_name(const Files& files, const Key& key, const TemporaryFile& file) {
-  Result<Void> renamed = rename_into_place(files, key, file, Gfid::null());
-  if (!renamed && replace_condition::is_refusal(renamed.error())) return condition_failed();
-  return renamed;
+/// Renames the file without the key's lock. If the bucket has no versions after `examined` was
+/// looked up, that file is no version that must be kept.
+/// errors  replace_condition::refusal: the upload needs the key's lock
+Result<Void> replace_unversioned(const Bucket& bucket, const Key& key, const TemporaryFile& file,
+                                 const Gfid& examined) {
+  TRY(const Bucket present, reload_settings(bucket));
+  if (present.settings().has_versions()) return replace_condition::refusal("s3");
+  return rename_into_place(bucket.files(), key, file, examined);
 }
 
-/// Replaces the very file whose ETag was compared. If another writer was faster, the condition may
-/// hold for its file too.
-Result<Void> replace_matching(const Files& files, const Key& key, const TemporaryFile& file,
-                              const WriteCondition& condition) {
-  constexpr int attempts_max = 8;
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
-    TRY(const Gfid current, check_name(files, file.directory, key, condition));
-    Result<Void> renamed = rename_into_place(files, key, file, current);
-    if (renamed || !replace_condition::is_refusal(renamed.error())) return renamed;
+/// errors  as replace_unversioned
+Result<Void> take_name_unlocked(const Bucket& bucket, const Key& key, const TemporaryFile& file,
+                                const WriteCondition& condition, const Gfid& examined) {
+  if (bucket.settings().has_versions()) return replace_condition::refusal("s3");
+  if (condition.needs_free_name()) return replace_unversioned(bucket, key, file, Gfid::null());
+  if (!condition.is_set()) {
+    Result<Void> renamed = replace_unversioned(bucket, key, file, examined);
+    // Bricks without the conditional rename cannot store the settings that enable versioning.
+    if (renamed || code_of(renamed.error()) != codes::not_implemented) return renamed;
+    return rename_into_place(bucket.files(), key, file, std::nullopt);
   }
-  return refuse(codes::slow_down, "Other clients keep replacing the object. Try again.");
+  // The conditional deletions of earlier releases rely on this lock.
+  return bucket.files().with_lock(
+      file.directory, key.name(), [&](const Files& locked) -> Result<Void> {
+        TRY(const Gfid current, check_name(locked, file.directory, key, condition));
+        return replace_unversioned(bucket.seen_by(locked), key, file, current);
+      });
 }
 
-Result<Void> take_name(const Files& files, const Key& key, const TemporaryFile& file,
-                       const WriteCondition& condition) {
-  if (!condition.is_set()) return rename_into_place(files, key, file, std::nullopt);
-  if (condition.needs_free_name()) return take_free_name(files, key, file);
-  // The lock keeps a conditional deletion, which has checked the old object, from removing the new.
-  return files.with_lock(file.directory, key.name(), [&](const Files& locked) {
-    return replace_matching(locked, key, file, condition);
+/// stamped  has the settings with which the file's attributes were stored, and is kept so
+Result<Void> take_name_locked(LockedKey& locked, const TemporaryFile& file, NewObject& object,
+                              Bucket& stamped) {
+  const Bucket& bucket = locked.bucket();
+  if (locked.directory() != file.directory)
+    return fail(Errno::stale, "s3", "the directory of an upload has been moved");
+  if (locked.holder() && object.condition.needs_free_name() && !locked.holder()->stat.is_dir())
+    return condition_failed();
+  TRY_VOID(check_holder(bucket.files(), locked.holder(), locked.key(), object.condition));
+  TRY_VOID(locked.begin_change());
+  // A version's mtime is its time in listings, so it should be later than that of all others.
+  const bool is_overtaken =
+      bucket.settings().has_versions() &&
+      to_nanoseconds(object.metadata.mtime) <= locked.history().highest_order_ns();
+  if (is_overtaken || !bucket.settings().stamps_like(stamped.settings())) {
+    TRY_VOID(store_attributes(bucket, file.fd, object));
+    stamped = bucket;
+  }
+  return locked.add_version([&](const Gfid& expected) {
+    return rename_into_place(bucket.files(), locked.key(), file, expected);
   });
 }
 
-/// Returns the mode that the object must have in the end, or nothing if it replaces no file.
-Result<std::optional<std::uint32_t>> keep_rights(const Files& files, const Key& key,
-                                                 const TemporaryFile& file) {
+/// examined  the file that had the key's name a moment ago, or the null gfid
+Result<Void> take_name(const Bucket& bucket, const Key& key, const TemporaryFile& file,
+                       NewObject& object, const Gfid& examined) {
+  Result<Void> renamed = take_name_unlocked(bucket, key, file, object.condition, examined);
+  if (renamed || !replace_condition::is_refusal(renamed.error())) return renamed;
+  Bucket stamped = bucket;
+  TRY_VOID(LockedKey::with(bucket, key, [&](LockedKey& locked) {
+    return take_name_locked(locked, file, object, stamped);
+  }));
+  if (object.metadata.is_versioned)
+    object.version_id = digest_id(file.fd->gfid(), object.metadata.size, object.metadata.mtime);
+  return Void{};
+}
+
+/// As find_replaced, but reuses the lookup from the file's creation if that was a moment ago.
+Result<std::optional<Node>> recently_replaced(const Files& files, const Key& key,
+                                              const TemporaryFile& file) {
   constexpr Nanos lookup_age_max = std::chrono::milliseconds(100);
-  std::optional<Node> replaced = file.replaced;
-  if (!file.looked_at || files.lane().now() - *file.looked_at > lookup_age_max) {
-    TRY(replaced, find_replaced(files, file.directory, key.name()));
-  }
+  if (file.looked_at && files.lane().now() - *file.looked_at <= lookup_age_max)
+    return file.replaced;
+  return find_replaced(files, file.directory, key.name());
+}
+
+/// Returns the mode that the object must have in the end, or nothing if it replaces no file.
+Result<std::optional<std::uint32_t>> keep_rights(const Files& files, const TemporaryFile& file,
+                                                 const std::optional<Node>& replaced) {
   if (!replaced) return std::nullopt;
   TRY(const std::optional<Node> fresh, files.find(file.directory, file.name, {keys::acl_access}));
   if (!fresh || fresh->inode != file.fd->inode()) return fail(Errno::noent, "s3");
@@ -175,9 +221,10 @@ Result<Void> check_destination(const Bucket& bucket, const Key& key,
 Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
                      NewObject& object) {
   const Files& files = bucket.files();
-  TRY(const std::optional<std::uint32_t> mode, keep_rights(files, key, file));
-  TRY_VOID(store_attributes(files, file.fd, object));
-  TRY_VOID(take_name(files, key, file, object.condition));
+  TRY(const std::optional<Node> replaced, recently_replaced(files, key, file));
+  TRY(const std::optional<std::uint32_t> mode, keep_rights(files, file, replaced));
+  TRY_VOID(store_attributes(bucket, file.fd, object));
+  TRY_VOID(take_name(bucket, key, file, object, replaced ? replaced->stat.gfid : Gfid::null()));
   if (!mode || (*mode & (S_IRUSR | S_IWUSR)) == (S_IRUSR | S_IWUSR)) return Void{};
   // This comes last, because a volume with WORM would retain a read-only temporary file.
   TRY_VOID(

@@ -27,6 +27,8 @@ struct NewObject {
   ObjectMetadata metadata;  ///< The functions below set its mtime.
   Fields tags;
   WriteCondition condition;
+  /// The functions below set it if the bucket has versioning enabled.
+  std::string version_id = {};
 };
 
 /// Fails early where publish() would fail in the end, so that the client need not send a body.
@@ -35,7 +37,8 @@ Result<Void> check_destination(const Bucket& bucket, const Key& key,
                                const WriteCondition& condition);
 
 /// Stores the metadata and gives the file its final name, and the rights of the object that it
-/// replaces. When it succeeds, the object survives a power loss. Suspends.
+/// replaces. That object stays as an old version if the bucket has versions. When it succeeds, the
+/// object survives a power loss. Suspends.
 /// errors  as check_destination
 Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& file,
                      NewObject& object);

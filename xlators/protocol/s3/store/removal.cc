@@ -1,11 +1,12 @@
 // Deletes objects, and finds and removes what is left in an empty bucket.
 #include "xlators/protocol/s3/store/removal.h"
 
-#include "protocol/entry_keys.h"
+#include "protocol/names/replace_condition.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/upload.h"
 #include "xlators/protocol/s3/store/visibility.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -19,8 +20,10 @@ Result<Void> drop_directory_object(const Files& files, const Node& directory) {
   return files.replace_xattr(directory.inode, xattrs::tags, "");
 }
 
-Result<Absence> remove_in(const Files& files, const InodePtr& directory, const Key& key,
+/// errors  replace_condition::refusal: the deletion needs the key's lock
+Result<Absence> remove_in(const Bucket& bucket, const InodePtr& directory, const Key& key,
                           const DeleteCondition& condition) {
+  const Files& files = bucket.files();
   TRY(const std::optional<Node> node,
       files.find(directory, key.name(), {xattrs::metadata, xattrs::implicit, keys::acl_access}));
   if (!node || node->stat.type() != (key.is_directory() ? S_IFDIR : S_IFREG))
@@ -34,10 +37,56 @@ Result<Absence> remove_in(const Files& files, const InodePtr& directory, const K
     TRY_VOID(drop_directory_object(files, *node));
     return Absence::needs_sync;
   }
-  Unlink op{.loc = Loc::of(directory, key.name(), node->inode)};
-  op.xdata.set_int(unlink_keys::durable_unlink, 1);
-  TRY_VOID(files.send(std::move(op)));
+  // If the bucket has no versions after the lookup, the file is no version that must be kept.
+  TRY(const Bucket present, reload_settings(bucket));
+  if (present.settings().has_versions()) return replace_condition::refusal("s3");
+  TRY_VOID(unlink_examined(files, Loc::of(directory, key.name(), node->inode)));
   return Absence::durable;
+}
+
+/// For a key that has only the version "null". errors  as remove_in
+Result<Deleted> remove_unlocked(const Bucket& bucket, const Key& key, const Deletion& deletion) {
+  TRY_VOID(check_id_is_possible(bucket, deletion.version_id));
+  Deleted deleted;
+  TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
+  if (!directory || deletion.version_id.value_or(null_id) != null_id) return deleted;
+  const auto remove = [&](const Files& files) -> Result<Void> {
+    TRY(deleted.absence,
+        remove_in(bucket.seen_by(files), directory->inode, key, deletion.condition));
+    return Void{};
+  };
+  Result<Void> outcome = deletion.condition.is_set() || key.is_directory()
+                             ? bucket.files().with_lock(directory->inode, key.name(), remove)
+                             : remove(bucket.files());
+  if (!outcome && !is_gone(outcome.error())) return std::unexpected(outcome.error());
+  return deleted;
+}
+
+Result<Deleted> remove_locked(LockedKey& locked, const Deletion& deletion) {
+  const Bucket& bucket = locked.bucket();
+  const bool has_versions = bucket.settings().has_versions();
+  const bool is_by_id = has_versions && deletion.version_id;
+  const bool adds_marker = has_versions && !deletion.version_id;
+  TRY_VOID(check_id_is_possible(bucket, deletion.version_id));
+  if (is_by_id) TRY_VOID(bucket.check_owner());
+  TRY_VOID(locked.begin_change());
+  const History& history = locked.history();
+  const Version* victim = is_by_id ? history.find(*deletion.version_id) : history.current();
+  if (victim != nullptr && !victim->is_marker && deletion.condition.is_set()) {
+    TRY(const Object object, locked.look_up(*victim));
+    TRY(const std::optional<ObjectMetadata> metadata,
+        visible_metadata(bucket.files(), object.node));
+    TRY_VOID(deletion.condition.check(*metadata));
+  }
+  Deleted deleted{.absence = Absence::durable};
+  if (adds_marker) {
+    TRY(deleted.marker_id, locked.add_marker());
+    return deleted;
+  }
+  if (victim == nullptr) return Deleted{};
+  if (victim->is_marker) deleted.marker_id = history.id_of(*victim);
+  TRY_VOID(locked.remove(*victim));
+  return deleted;
 }
 
 struct Leftovers {
@@ -52,7 +101,8 @@ struct Leftovers {
 
 std::unexpected<Error> bucket_has_entries() {
   return refuse(codes::bucket_not_empty,
-                "The bucket is not empty. Delete its objects, and use a mount to delete files "
+                "The bucket is not empty. Delete its objects with all versions and delete markers, "
+                "and use a mount to delete files "
                 "that S3 does not list, such as symbolic links.");
 }
 
@@ -108,20 +158,29 @@ Result<Void> remove_directories(const Bucket& bucket, const Leftovers& leftovers
 
 }  // namespace
 
-Result<Absence> remove_object(const Bucket& bucket, const Key& key,
-                              const DeleteCondition& condition) {
-  TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
-  if (!directory) return Absence::needs_sync;
-  Absence absence = Absence::needs_sync;
-  const auto remove = [&](const Files& files) -> Result<Void> {
-    TRY(absence, remove_in(files, directory->inode, key, condition));
+std::vector<Result<Deleted>> remove_versions(const Bucket& bucket, const Key& key,
+                                             std::span<const Deletion> deletions) {
+  std::vector<Result<Deleted>> outcomes;
+  const auto is_done = [&] { return outcomes.size() == deletions.size(); };
+  while (!is_done() && (key.is_directory() || !bucket.settings().has_versions())) {
+    Result<Deleted> outcome = remove_unlocked(bucket, key, deletions[outcomes.size()]);
+    if (!outcome && replace_condition::is_refusal(outcome.error())) break;
+    outcomes.push_back(std::move(outcome));
+  }
+  if (is_done()) return outcomes;
+  const std::size_t unlocked_count = outcomes.size();
+  const Result<Void> ended = LockedKey::with(bucket, key, [&](LockedKey& locked) -> Result<Void> {
+    while (!is_done()) {
+      Result<Deleted> outcome = remove_locked(locked, deletions[outcomes.size()]);
+      if (!outcome && !is_refused(outcome.error())) return std::unexpected(outcome.error());
+      outcomes.push_back(std::move(outcome));
+    }
     return Void{};
-  };
-  Result<Void> outcome = condition.is_set() || key.is_directory()
-                             ? bucket.files().with_lock(directory->inode, key.name(), remove)
-                             : remove(bucket.files());
-  if (!outcome && !is_gone(outcome.error())) return std::unexpected(outcome.error());
-  return absence;
+  });
+  if (ended) return outcomes;
+  outcomes.resize(unlocked_count);  // the others may not be durable
+  outcomes.resize(deletions.size(), std::unexpected(ended.error()));
+  return outcomes;
 }
 
 // The sync of any directory commits each brick's journal. That of a key may be pruned at any time.

@@ -10,10 +10,24 @@ namespace ashlar::s3 {
 /// may have deleted it a moment ago.
 enum class Absence : std::uint8_t { durable, needs_sync };
 
-/// Deletes the object if it exists. The caller then prunes the path that prune_path() returns.
-/// Suspends. errors  PreconditionFailed
-Result<Absence> remove_object(const Bucket& bucket, const Key& key,
-                              const DeleteCondition& condition);
+/// What a request asks for one key.
+struct Deletion {
+  /// Without it, a bucket with versions gets a delete marker.
+  std::optional<std::string_view> version_id;
+  DeleteCondition condition;
+};
+
+struct Deleted {
+  Absence absence = Absence::needs_sync;
+  /// The ID of the delete marker that was added or removed, if any.
+  std::string marker_id = {};
+};
+
+/// Carries out the deletions of one key in their order, and returns the outcome of each. What does
+/// not exist counts as deleted. The caller then prunes the path that prune_path() returns.
+/// Suspends. errors  PreconditionFailed · as LockedKey
+std::vector<Result<Deleted>> remove_versions(const Bucket& bucket, const Key& key,
+                                             std::span<const Deletion> deletions);
 /// Makes all earlier deletions in the bucket durable, at any depth. Suspends.
 /// errors  NoSuchBucket · notconn: a subvolume is unreachable
 Result<Void> sync_removals(const Bucket& bucket);

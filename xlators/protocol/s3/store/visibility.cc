@@ -22,13 +22,20 @@ Result<bool> lets_others_read(std::string_view default_acl) {
 
 }  // namespace
 
-// Root gets no shortcut, because the bricks may squash it.
+bool has_acl(const Node& node) {
+  return !node.xattrs.get_bytes(keys::acl_access).value_or("").empty();
+}
+
 bool is_surely_readable(const Files& files, const Node& node) {
+  return is_surely_readable(files, node.stat, has_acl(node));
+}
+
+// Root gets no shortcut, because the bricks may squash it.
+bool is_surely_readable(const Files& files, const Iatt& stat, bool with_acl) {
   constexpr std::uint32_t everybody = S_IRUSR | S_IRGRP | S_IROTH;
   const std::uint32_t uid = files.call().uid;
-  if (uid != 0 && uid == node.stat.uid) return (node.stat.mode & S_IRUSR) != 0;
-  return (node.stat.mode & everybody) == everybody &&
-         node.xattrs.get_bytes(keys::acl_access).value_or("").empty();
+  if (uid != 0 && uid == stat.uid) return (stat.mode & S_IRUSR) != 0;
+  return (stat.mode & everybody) == everybody && !with_acl;
 }
 
 Result<std::optional<ObjectMetadata>> visible_metadata(const Files& files, const Node& node) {

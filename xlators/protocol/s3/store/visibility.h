@@ -11,6 +11,8 @@ namespace ashlar::s3 {
 /// Returns true if the node alone shows that the caller may read it. The node needs the xattr of
 /// its access ACL.
 bool is_surely_readable(const Files& files, const Node& node);
+bool is_surely_readable(const Files& files, const Iatt& stat, bool with_acl);
+bool has_acl(const Node& node);
 
 /// As metadata_of. The ETag of a file that the caller may not read is no digest of its contents,
 /// which would let the caller guess them. The node needs the xattrs of the metadata and of the
