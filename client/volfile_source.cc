@@ -17,6 +17,7 @@
 #include "protocol/credentials/admission.h"
 #include "protocol/mount/epoch_keys.h"
 #include "protocol/mount/getspec_keys.h"
+#include "protocol/s3/locked_objects.h"
 #include "rpc/tls/options.h"
 #include "rpc/tls/secure_access.h"
 #include "volfiles/brick_place.h"
@@ -487,6 +488,8 @@ Result<GraphSpec> graph_spec(const std::string& volfile_text, const std::string&
     }
     if (!arguments.mount.subdir.empty()) one.options["subdir-mount"] = arguments.mount.subdir;
     if (!arguments.process_name.empty()) one.options["process-name"] = arguments.process_name;
+    if (arguments.mount_point.empty() && locked_objects::needs_exemption(arguments.process_name))
+      one.options[std::string(locked_objects::key.text)] = "on";
     // The handshake carries every option to the brick, which compares this one with its own.
     if (!volume_id.is_null()) one.options["volume-id"] = volume_id.text();
     if (arguments.mount_token.empty()) continue;

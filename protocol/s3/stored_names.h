@@ -9,6 +9,8 @@ namespace xattrs {
 inline constexpr KeyName metadata{"user.ashlar.s3"};
 inline constexpr KeyName tags{"user.ashlar.s3.tags"};
 inline constexpr KeyName cors{"user.ashlar.s3.cors"};
+/// The retention and the legal hold of a version. It counts only in a bucket with object lock.
+inline constexpr KeyName lock{"user.ashlar.s3.lock"};
 /// On a directory that the gateway removes when it becomes empty.
 inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
 /// On a bucket that may have settings. Requests for other buckets do not look for them.

@@ -184,7 +184,7 @@ def check_failed_uploads(client):
 
 def check_unsupported_requests(client):
     for method, path, name in (("PUT", "/empty", "website"), ("DELETE", "/empty", "inventory"),
-                               ("PUT", "/bucket/d/key", "legal-hold"), ("PUT", "/bucket/d/key", "acl"),
+                               ("POST", "/bucket/d/key", "restore"), ("PUT", "/bucket/d/key", "acl"),
                                ("PUT", "/bucket", "logging"), ("GET", "/bucket/d/key", "torrent")):
         refused(client, 501, "NotImplemented", method, path, query={name: ""})
     for name, value in (("x-amz-server-side-encryption", "AES256"), ("x-amz-acl", "public-read"),

@@ -11,7 +11,7 @@ import subprocess
 from pathlib import Path
 
 from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
-                 s3_policies, s3_versions,
+                 s3_locks, s3_policies, s3_versions,
                  snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
@@ -328,6 +328,23 @@ class S3Versions(S3Bucket):
         assert (site.writer / "versions/a/key").read_bytes() == self.contents[0]
 
 
+class S3ObjectLock(S3Bucket):
+    provides = ("s3-object-lock",)
+
+    def prove(self, site):
+        self.create_bucket(site, "locked", s3_locks.WITH_LOCK)
+        self.data = os.urandom(5 * workload.MIB)
+        self.old = s3_versions.put_version(self.client, "/locked/key", self.data, headers=s3_locks.locked())
+        self.client.put("/locked/key", b"newer")
+
+    def check(self, site):
+        s3_versions.delete_version(self.client, "/locked/key", self.old, expected=403)
+        assert s3_versions.get_version(self.client, "/locked/key", self.old) == self.data
+        with contextlib.suppress(OSError):
+            (site.writer / "locked/key").unlink()
+        assert self.client.get("/locked/key") == b"newer"
+
+
 class Provisioner(Feature):
     needs = ("quota",)
 
@@ -564,6 +581,7 @@ FEATURES = {
     "s3": S3Gateway,
     "s3-policies": S3Policies,
     "s3-versions": S3Versions,
+    "s3-object-lock": S3ObjectLock,
     "provisioner": Provisioner,
     "relay": RelayedWrites,
     "restart": ClientRestart,

@@ -5,6 +5,7 @@
 #include "protocol/delegation.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
+#include "protocol/s3/locked_objects.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -119,6 +120,8 @@ Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
 // --- New names ----------------------------------------------------------------------------------
 
 Dict Shard::with_sizes(const Dict& xdata) const {
+  // The bricks would not protect the shards of a locked object, whose gfids have no mark.
+  if (locked_objects::asks_for_mark(xdata)) return xdata;
   Dict sized = xdata;
   // A brick sets the xattrs in this order, and may stop in between. A file with only the sizes is
   // an ordinary file, whereas one with only the block size would be damaged.

@@ -238,10 +238,11 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool checks_replace_ = false;   ///< See protocol/names/replace_condition.h.
   bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.
   bool has_atomic_put_ = false;   ///< See protocol/compound/atomic_put.h.
-  bool knows_translator_pid_ = false;  ///< See handshake_keys::translator_pid.
-  bool is_same_host_ = false;          ///< The brick is on this host.
-  bool has_local_link_ = false;        ///< See rpc/shm/link.h.
-  std::uint64_t request_count_ = 0;    ///< Of fops and releases.
+  bool protects_locked_objects_ = false;  ///< See protocol/s3/locked_objects.h.
+  bool knows_translator_pid_ = false;     ///< See handshake_keys::translator_pid.
+  bool is_same_host_ = false;             ///< The brick is on this host.
+  bool has_local_link_ = false;           ///< See rpc/shm/link.h.
+  std::uint64_t request_count_ = 0;       ///< Of fops and releases.
   Pace local_pace_;
   std::uint64_t local_read_count_ = 0;
   std::uint64_t setvolume_count_ = 0;

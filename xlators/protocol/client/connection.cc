@@ -13,6 +13,7 @@
 #include "protocol/monitoring/trace.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
+#include "protocol/s3/locked_objects.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
 #include "rpc/shm/link.h"
@@ -399,6 +400,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
   has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
   checks_replace_ = dict.get_int(replace_condition::key) == 1;
+  protects_locked_objects_ = dict.get_int(locked_objects::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
   knows_clones_ = dict.get_int(clones::is_known) == 1;

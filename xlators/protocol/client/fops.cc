@@ -19,6 +19,7 @@
 #include "protocol/names/replace_condition.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery_keys.h"
+#include "protocol/s3/locked_objects.h"
 #include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
 #include "xlators/protocol/client/client.h"
@@ -434,6 +435,9 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   if constexpr (AnyOf<F, Rename, Lookup>)
     if (!checks_replace_ && op.xdata.contains(replace_condition::key))
       return raise(Errno::opnotsupp, "the brick has no conditional rename; upgrade and restart it");
+  if constexpr (NewEntry<F> || std::same_as<F, Put>)
+    if (!protects_locked_objects_ && locked_objects::asks_for_mark(op.xdata))
+      return raise(Errno::opnotsupp, "the brick has no object lock; upgrade and restart it");
   XdrWriter out;
   // A brick that does not know the translator pid would squash the request.
   const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;

@@ -21,7 +21,8 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false;
+    bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false,
+         striped = false;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -40,6 +41,7 @@ class Gateway final : public Xlator {
         key("worm-file-level", &Options::worm_file_level,
             "The volume has features.worm-file-level, so versioning cannot be enabled"),
         key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
+        key("striped", &Options::striped, "The volume is striped, so it has no object lock"),
         key("older-nodes", &Options::older_nodes,
             "Some nodes would ignore the settings of buckets, so none can be stored"),
         key("transport-type", &Options::transport_type,
@@ -116,6 +118,7 @@ class Gateway final : public Xlator {
     settings.is_worm = options.worm;
     settings.has_file_level_worm = options.worm_file_level;
     settings.is_encrypted = options.encrypted;
+    settings.is_striped = options.striped;
     settings.has_older_nodes = options.older_nodes;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))

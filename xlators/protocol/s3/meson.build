@@ -9,7 +9,7 @@ s3_formats_lib = static_library('s3-formats', 'errors.cc',
   'model/conditions.cc', 'model/content_types.cc', 'model/cors.cc', 'model/metadata.cc', 'model/names.cc',
   'model/request.cc', 'model/tags.cc', 'model/upload_records.cc',
   'model/bucket_settings.cc', 'policy/actions.cc', 'policy/bucket_policy.cc', 'policy/patterns.cc', 'policy/policy_parser.cc',
-  'model/history.cc',
+  'model/history.cc', 'model/object_lock.cc',
   'text/dates.cc', 'text/encoding.cc', 'text/fields.cc', 'text/xml_reader.cc', 'text/xml_writer.cc', 'http/shared_limit.cc',
   dependencies: s3_formats_deps, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_formats_dep = declare_dependency(link_with: s3_formats_lib, dependencies: s3_formats_deps)
@@ -30,5 +30,6 @@ shared_module('s3', 'gateway.cc', 'server.cc',
   'operations/list_objects.cc', 'operations/multipart.cc', 'operations/put_object.cc', 'operations/tagging.cc',
   'operations/unsupported.cc', 'operations/object_attributes.cc',
   'operations/permissions.cc', 'operations/policies.cc', 'operations/upload_steps.cc', 'operations/versioning.cc',
+  'operations/locks.cc',
   name_prefix: '', dependencies: s3_store_dep, cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   override_options: jumbo, install: true, install_dir: xlator_dir / 'protocol')

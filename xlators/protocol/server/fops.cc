@@ -19,6 +19,7 @@
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
 #include "xlators/protocol/server/library_requests.h"
+#include "xlators/protocol/server/locked_objects.h"
 #include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/read_only_grant.h"
 #include "xlators/protocol/server/rmdir_steps.h"
@@ -131,7 +132,7 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
   }
   if (session.subdir) map_to_volume_root(session, server.inodes().root(), op);
   if constexpr (AnyOf<F, Entrylk, Fentrylk>)
-    if (session.was_read_only && op.cmd == EntrylkCmd::unlock)
+    if (op.cmd == EntrylkCmd::unlock && (session.was_read_only || names_marked_object(op)))
       return unlock_either_type(*session.brick, call, op);
   if constexpr (std::same_as<F, Open>) return open_file_or_directory(session, call, op);
   if constexpr (AnyOf<F, Lookup, Rmdir>) return run_with_rmdir_step(*session.brick, call, op);
@@ -139,20 +140,15 @@ Result<typename F::Reply> run_in_session(Server& server, Session& session, Call&
 }
 
 /// Whether the names already are as the request would leave them, so that it must fail. After a
-/// crash, the client could otherwise take another client's change for its own. The lookup goes
-/// straight to the storage translator, because it is no request of the client. Suspends.
+/// crash, the client could otherwise take another client's change for its own. Suspends.
 template <AnyOf<Unlink, Rmdir, Rename, Link> F>
 bool is_preempted(Xlator& brick, const F& op) {
-  Lookup look;
+  Loc name;
   if constexpr (LocFop<F>)
-    look.loc = op.loc;
+    name = op.loc;
   else
-    look.loc = std::same_as<F, Link> ? op.to : op.from;
-  look.loc.inode = {};
-  Xlator* storage = &brick;
-  while (!storage->children().empty()) storage = storage->children().front();
-  Call call{.pid = pids::translator};
-  const Result<Lookup::Reply> found = storage->fop(call, look);
+    name = std::same_as<F, Link> ? op.to : op.from;
+  const Result<Lookup::Reply> found = look_up_in_storage(brick, name);
   if (std::same_as<F, Link>) return found.has_value();
   return !found && (found.error() == Errno::noent || found.error() == Errno::stale);
 }
@@ -250,6 +246,8 @@ template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& incoming, F& op) {
   Call& call = incoming.caller();
   if (const Errno wrong = check(op); wrong != Errno::ok) return fail(wrong, "server");
+  if (comes_too_early(server.lane(), op.xdata))
+    return fail(Errno::perm, "server", "by the brick's clock, the time has not come yet");
   if constexpr (is_lock_fop<F>) {
     if (session.op_version >= op_version_with_owners && call.lk_owner.is_null())
       return fail(Errno::inval, "server");
@@ -434,7 +432,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
   session.was_read_only |= session.link->is_read_only;
   if (session.link->is_read_only && refusal == Errno::ok)
-    refusal = Error(confine_to_reading(*session.link, call.caller(), *op), "server");
+    refusal =
+        Error(confine_to_reading(session.link->may_own_changes, call.caller(), *op), "server");
   // The other bricks may not be read-only yet, and the client cannot repair the difference.
   if (AnyOf<F, Xattrop, Fxattrop> && refusal == Errno::rofs && session.link->may_own_changes)
     server.stall_watch().wake_heal_daemons();
@@ -443,6 +442,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
     call.do_not_count();
   else
     watched.emplace(server.stall_watch());
+  if (refusal == Errno::ok)
+    refusal = Error(protect_locked_objects(session, call.caller(), *op), "server");
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
     if (op->xdata.contains(compound_keys::deferrable)) call.defer_reply();
   [[maybe_unused]] const std::uint64_t retired_before = server.retired_sources();

@@ -18,6 +18,7 @@
 #include "protocol/names/replace_condition.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/recovery/peer_counts.h"
+#include "protocol/s3/locked_objects.h"
 #include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/session_link.h"
@@ -61,6 +62,13 @@ void read_description(const Dict& dict, Session& session) {
   session.version = text(dict, "client-version");
   session.op_version = dict.get_int("opversion").value_or(0);
   session.place = text(dict, handshake_keys::place.text);
+  session.knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
+}
+
+/// A receiver of geo-replication admits only the accepted primary, which has no password.
+bool is_exempt_from_object_lock(const Session& session, const Dict& dict) {
+  return session.brick->type() == "features/georep-receiver" ||
+         (session.is_trusted && dict.contains(locked_objects::key));
 }
 
 void announce_extensions(Dict& answer) {
@@ -73,6 +81,7 @@ void announce_extensions(Dict& answer) {
   answer.set_int(replace_condition::key, 1);
   answer.set_int(atomic_put::key, 1);
   answer.set_int(peer_counts::is_known, 1);
+  answer.set_int(locked_objects::key, 1);
 }
 
 void read_generation_keys(const Dict& dict, Session& session) {
@@ -168,12 +177,12 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   SessionLink::attach(connection, *session);
   throttle_.peer_of(*session->client).host = connection.peer().host;
   read_description(dict, *session);
-  session->knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
   read_generation_keys(dict, *session);
   if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
   const OptionMap judged_by = raw_options_;
   const bool is_allowed = authorize(connection, *session, auth_name(*brick));
+  session->may_change_locked_objects = is_exempt_from_object_lock(*session, dict);
   if (const Result<Void> admitted = admit(connection, *session); !admitted || !is_allowed) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return admitted ? raise(Errno::acces, "Authentication failed") : admitted;

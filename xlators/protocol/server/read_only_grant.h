@@ -8,7 +8,6 @@
 #include "core/call.h"
 #include "core/lease.h"
 #include "core/xlator.h"
-#include "protocol/brick/client_link.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/lock_delegation.h"
@@ -92,17 +91,17 @@ bool reduce_to_read(F& op) {
 /// Makes the request one that changes nothing, or returns the error with which it is refused.
 /// A client that has become read-only may still finish its earlier changes of names.
 /// features/name-records refuses its votes and outcomes for any other change.
+/// may_own_changes  see ClientLink
 template <class F>
-Errno confine_to_reading(const ClientLink& link, Call& call, F& op) {
+Errno confine_to_reading(bool may_own_changes, Call& call, F& op) {
   if (call.pid < 0) call.pid = 0;
-  if (!link.may_own_changes) op.xdata.erase(name_votes::decided_key);
+  if (!may_own_changes) op.xdata.erase(name_votes::decided_key);
   // With this pid, the brick does not take an abandoned lock for an interrupted change.
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Fentrylk>) call.pid = pids::heal_info;
   call.time_flags &= caller_flags::all | delegation::tracked_flag;  // drops the times to set
   if (reduce_to_read(op)) return Errno::ok;
   if constexpr (std::same_as<F, Ipc>)
-    if (link.may_own_changes &&
-        (op.op == name_votes::propose_ipc || op.op == name_votes::notify_ipc))
+    if (may_own_changes && (op.op == name_votes::propose_ipc || op.op == name_votes::notify_ipc))
       return Errno::ok;
   // Disperse would take EROFS from a sync for a failed disk, and stop reading from the brick.
   return AnyOf<F, Fsync, Ipc> ? Errno::perm : Errno::rofs;

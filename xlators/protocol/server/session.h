@@ -106,6 +106,7 @@ struct Session final : Slot {
   bool has_grant = false;           ///< It has shown a client's credential.
   bool was_read_only = false;       ///< For at least one of its requests.
   bool is_trusted = false;
+  bool may_change_locked_objects = false;  ///< See locked_objects::key.
   bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
   bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
   bool accepts_generation = false;    ///< See generation::accepts_notices.

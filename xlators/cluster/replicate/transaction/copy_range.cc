@@ -1,6 +1,7 @@
 // copy_file_range: each brick copies the range within its own replicas (docs/internals/clones.md).
 #include <array>
 
+#include "protocol/s3/locked_objects.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -61,6 +62,8 @@ Result<CopyFileRange::Reply> Replicate::fop(Call& call, CopyFileRange& op) {
   CopyFileRange copy = op;
   TRY_VOID(clones::admit(*this, call, copy));
   if (mandatory_.is_on() || group_.up() != group_.all()) return raise(Errno::xdev);
+  // The bricks refuse the lock on such a source, unless the client may also change it.
+  if (locked_objects::is_marked(copy.from->gfid())) return raise(Errno::xdev);
   const Shield shield;
   const auto lock = [&](const FdPtr& fd) {
     return locks_.acquire({.inode = fd->inode(),

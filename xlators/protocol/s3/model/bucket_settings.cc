@@ -1,6 +1,7 @@
 // Encodes and decodes the file .ashlar-s3/config, which has the form of a query string.
 #include "xlators/protocol/s3/model/bucket_settings.h"
 
+#include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/text/fields.h"
 
 namespace ashlar::s3 {
@@ -16,6 +17,11 @@ bool read_setting(const Field& field, BucketSettings& settings) {
   if (field.name == "versioning") {
     settings.versioning = parse_versioning(field.value).value_or(Versioning::never);
     return settings.has_versions();
+  }
+  if (field.name == "object-lock") {
+    const auto retention = DefaultRetention::from_xml(field.value);
+    if (retention) settings.default_retention = *retention;
+    return retention.has_value();
   }
   return field.name == "bucket" || field.name == "version";
 }
@@ -33,11 +39,17 @@ std::optional<Versioning> parse_versioning(std::string_view status) {
   return {};
 }
 
+BucketSettings BucketSettings::initial(const Gfid& gfid) {
+  if (!locked_objects::is_marked(gfid)) return {};
+  return {.versioning = Versioning::enabled, .has_object_lock = true};
+}
+
 std::string BucketSettings::encode(const Gfid& gfid) const {
   Fields record;
   record.add("bucket", gfid.text());
   if (policy) record.add("policy", policy->text);
   if (has_versions()) record.add("versioning", status_text(versioning));
+  if (default_retention) record.add("object-lock", DefaultRetention::to_xml(default_retention));
   record.add("version", "1");  // last, so that a text that was cut off is invalid
   return record.to_record();
 }
@@ -46,12 +58,14 @@ std::optional<BucketSettings> BucketSettings::decode(std::string_view text, cons
   const Fields record = Fields::parse_query(text).value_or(Fields{});
   const std::optional<Gfid> written_for = Gfid::parse(record.get("bucket"));
   if (record.get("version") != "1" || !written_for) return {};
-  BucketSettings settings;
+  BucketSettings settings = initial(gfid);
   for (const Field& field : record)
     if (!read_setting(field, settings)) return {};
   if (*written_for != gfid) {
     settings.policy.reset();
+    settings.default_retention.reset();
   }
+  if (settings.has_object_lock && settings.versioning != Versioning::enabled) return {};
   return settings;
 }
 

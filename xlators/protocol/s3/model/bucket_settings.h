@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/gfid.h"
+#include "xlators/protocol/s3/model/object_lock.h"
 #include "xlators/protocol/s3/policy/bucket_policy.h"
 
 namespace ashlar::s3 {
@@ -20,10 +21,18 @@ std::optional<Versioning> parse_versioning(std::string_view status);
 struct BucketSettings {
   std::optional<BucketPolicy> policy;
   Versioning versioning = Versioning::never;
+  /// It is not stored, but follows from the mark in the bucket's gfid.
+  bool has_object_lock = false;
+  std::optional<DefaultRetention> default_retention;
+
+  /// Returns the settings of a bucket for which none are stored.
+  static BucketSettings initial(const Gfid& gfid);
 
   bool has_versions() const { return versioning != Versioning::never; }
   /// Whether an upload stores the same xattrs under both settings.
-  bool stamps_like(const BucketSettings& other) const { return versioning == other.versioning; }
+  bool stamps_like(const BucketSettings& other) const {
+    return versioning == other.versioning && default_retention == other.default_retention;
+  }
 
   /// gfid  of the bucket
   std::string encode(const Gfid& gfid) const;

@@ -15,6 +15,7 @@ std::string UploadDescription::encode() const {
   if (checksum_kind != nullptr) record.add("algorithm", checksum_kind->name);
   if (has_full_object_checksum) record.add("full-object", "1");
   record.add("tags", tags.to_record());
+  if (const auto xattr = lock.to_xattr()) record.add("lock", *xattr);
   record.add("version", "1");  // last, so that a description that was cut off is invalid
   return record.to_record();
 }
@@ -33,7 +34,8 @@ std::optional<UploadDescription> UploadDescription::decode(std::string_view text
                            .checksum_kind = kind,
                            .has_full_object_checksum = record.has("full-object"),
                            .headers = stored_headers_in(record),
-                           .tags = tags_from_xattr(record.find("tags"))};
+                           .tags = tags_from_xattr(record.find("tags")),
+                           .lock = ObjectLock::from_xattr(record.find("lock"))};
 }
 
 std::string DataFileRecord::encode() const {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "xlators/protocol/s3/digest/checksum.h"
+#include "xlators/protocol/s3/model/object_lock.h"
 
 namespace ashlar::s3 {
 
@@ -21,6 +22,7 @@ struct UploadDescription {
   const ChecksumKind* checksum_kind = nullptr;
   bool has_full_object_checksum = false;
   Fields headers, tags;
+  ObjectLock lock = {};
 
   std::string encode() const;
   static std::optional<UploadDescription> decode(std::string_view text);

@@ -2,11 +2,13 @@
 #include <algorithm>
 
 #include "protocol/s3/bucket_name.h"
+#include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/store/removal.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/history_directory.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -35,6 +37,42 @@ Result<std::map<std::string, FileTime>> readable_buckets(const Files& files,
     return readable;
   }));
   return buckets;
+}
+
+Result<bool> asks_for_object_lock(const Exchange& exchange) {
+  const std::string value =
+      lowercase(exchange.request.headers.get("x-amz-bucket-object-lock-enabled"));
+  if (value.empty() || value == "false") return false;
+  if (value != "true")
+    return refuse(codes::invalid_argument,
+                  "x-amz-bucket-object-lock-enabled must be true or false.");
+  const Settings& settings = *exchange.settings;
+  if (settings.has_older_nodes)
+    return unsupported("object lock until all nodes of the pool are upgraded");
+  if (settings.is_striped) return unsupported("object lock on a striped volume");
+  if (settings.is_worm || settings.has_file_level_worm)
+    return unsupported("object lock on a volume with features.worm or features.worm-file-level");
+  return true;
+}
+
+/// Succeeds also if another request has just taken the name.
+Result<Void> make_bucket(const Exchange& exchange, bool has_object_lock) {
+  const Files files = exchange.files();
+  const Files creator = exchange.authentication.key->may_create_buckets ? files.unchecked() : files;
+  Dict xdata;
+  if (has_object_lock)
+    xdata.set_gfid(keys::gfid_req, locked_objects::with_mark(files.lane().new_gfid()));
+  const Result<Node> made =
+      creator.make_directory(files.inodes().root(), exchange.request.bucket, 0700, xdata);
+  if (made) return files.sync(files.inodes().root());
+  if (made.error() == Errno::exist) return Void{};
+  if (made.error() == Errno::acces)
+    return refuse(codes::access_denied,
+                  "To create a bucket, the access key needs the flag create-buckets, or its user "
+                  "needs write permission on the root of the volume.");
+  if (made.error() == Errno::opnotsupp && has_object_lock)
+    return unsupported("object lock until the volume's bricks are upgraded and restarted");
+  return std::unexpected(made.error());
 }
 
 }  // namespace
@@ -73,23 +111,20 @@ Result<Void> create_bucket(Exchange& exchange) {
         "A bucket's name has 3 to 63 lowercase letters, digits, dots and dashes. It begins "
         "and ends with a letter or digit, has no dot beside a dot or dash, and is not an "
         "IP address.");
+  TRY(const bool has_object_lock, asks_for_object_lock(exchange));
   const Files files = exchange.files();
   const InodePtr root = files.inodes().root();
   TRY(std::optional<Node> existing, files.find(root, name));
   if (!existing) {
-    const Files creator =
-        exchange.authentication.key->may_create_buckets ? files.unchecked() : files;
-    const Result<Node> made = creator.make_directory(root, name, 0700);
-    if (!made && made.error() == Errno::acces)
-      return refuse(codes::access_denied,
-                    "To create a bucket, the access key needs the flag create-buckets, or its user "
-                    "needs write permission on the root of the volume.");
-    if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+    TRY_VOID(make_bucket(exchange, has_object_lock));
     TRY(existing, files.find(root, name));
-    if (made) TRY_VOID(files.sync(root));
   }
   if (!existing || !existing->stat.is_dir() || existing->stat.uid != files.call().uid)
     return refuse(codes::bucket_already_exists, "The name is taken. Choose another one.");
+  if (has_object_lock && !locked_objects::is_marked(existing->stat.gfid))
+    return refuse(codes::bucket_already_owned,
+                  "You have this bucket already, without object lock. Choose another name.");
+  if (has_object_lock) TRY_VOID(ensure_old_directory(Bucket(files, name, *existing)));
   // A bucket that existed may come from a request that failed before its sync.
   TRY_VOID(files.sync_path_once(existing->inode));
   exchange.response.headers.add("Location", "/" + name);

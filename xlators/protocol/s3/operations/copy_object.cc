@@ -98,7 +98,7 @@ Result<Void> copy_object(Exchange& exchange) {
   TRY(const ChecksumKind* kind, requested_checksum_kind(request.headers));
   TRY(const OpenSource source, open_copy_source(exchange, name));
   TRY(NewObject object, describe_copy(exchange, name, source, replaces_headers));
-  TRY_VOID(admit_upload(exchange, bucket, key, object));
+  TRY_VOID(admit_upload(exchange, bucket, key, request.headers, object));
   const bool is_onto_itself = name.bucket == request.bucket && name.key == request.key;
   if (kind == nullptr) kind = source.metadata.checksum.kind;
   const bool keeps_data = is_onto_itself && kind == source.metadata.checksum.kind;

@@ -26,6 +26,8 @@ Result<Outcomes> delete_key(const Exchange& exchange, const Bucket& found, std::
       authorize(exchange, found, is_by_id ? "DeleteObjectVersion" : "DeleteObject", text));
   const Result<Key> key = Key::parse(text);
   if (!key) return Outcomes(deletions.size(), Deleted{Absence::durable});
+  const bool bypasses = bypasses_governance(exchange, found, text);
+  for (Deletion& deletion : deletions) deletion.bypasses_governance = bypasses;
   Outcomes outcomes = remove_versions(bucket, *key, deletions);
   if (std::ranges::any_of(outcomes, [](const Result<Deleted>& one) { return one.has_value(); }))
     emptied.emplace(prune_path(*key), bucket);

@@ -28,6 +28,8 @@ enum RouteFlags : std::uint16_t {
   is_upload = 64,
   /// It takes a versionId, with which its action has "ObjectVersion" in place of "Object".
   has_version_action = 128,
+  /// It takes a versionId, which does not change its action.
+  takes_version = 256,
 };
 
 struct Route {
@@ -61,6 +63,12 @@ constexpr Route routes[] = {
      has_document | has_version_action},
     {"DeleteObjectTagging", "DELETE", Target::object, "tagging", delete_tagging,
      has_version_action},
+    {"GetObjectRetention", "GET", Target::object, "retention", get_retention, takes_version},
+    {"PutObjectRetention", "PUT", Target::object, "retention", put_retention,
+     has_document | takes_version},
+    {"GetObjectLegalHold", "GET", Target::object, "legal-hold", get_legal_hold, takes_version},
+    {"PutObjectLegalHold", "PUT", Target::object, "legal-hold", put_legal_hold,
+     has_document | takes_version},
     {"CreateMultipartUpload", "POST", Target::object, "uploads", create_multipart_upload,
      has_document | has_object_checksum | is_upload, "PutObject"},
     {"UploadPart", "PUT", Target::object, "uploadId", upload_part, takes_part_number | is_upload,
@@ -101,6 +109,10 @@ constexpr Route routes[] = {
      "PutBucketTagging"},
     {"GetBucketVersioning", "GET", Target::bucket, "versioning", get_bucket_versioning},
     {"PutBucketVersioning", "PUT", Target::bucket, "versioning", put_bucket_versioning, has_document},
+    {"GetObjectLockConfiguration", "GET", Target::bucket, "object-lock", get_lock_configuration, 0,
+     "GetBucketObjectLockConfiguration"},
+    {"PutObjectLockConfiguration", "PUT", Target::bucket, "object-lock", put_lock_configuration,
+     has_document, "PutBucketObjectLockConfiguration"},
     {"GetBucketConfiguration", "GET", Target::bucket, absent_configuration, get_configuration},
     {"DeleteBucketConfiguration", "DELETE", Target::bucket, absent_configuration,
      delete_configuration},
@@ -132,7 +144,8 @@ Result<const Route*> find_route(const Request& request) {
     if (request.query.has("partNumber") && (route.flags & takes_part_number) == 0)
       return refuse(codes::invalid_argument, "This operation takes no partNumber.");
     const std::optional<std::string_view> version_id = request.query.find("versionId");
-    if (version_id.value_or(null_id) != null_id && (route.flags & has_version_action) == 0)
+    if (version_id.value_or(null_id) != null_id &&
+        (route.flags & (has_version_action | takes_version)) == 0)
       return refuse(codes::invalid_argument, "This operation takes no versionId.");
     TRY_VOID(check_version_id(version_id));
     return &route;

@@ -23,6 +23,7 @@ struct Settings {
   bool is_worm = false, has_file_level_worm = false;
   /// The volume has storage.require-encryption.
   bool is_encrypted = false;
+  bool is_striped = false;
   /// Some nodes run a release whose gateways would ignore the settings of buckets.
   bool has_older_nodes = false;
 

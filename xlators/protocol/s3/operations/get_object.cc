@@ -112,6 +112,7 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
   }
   TRY(const std::optional<ByteRange> selected, select_bytes(exchange, metadata));
   add_object_headers(exchange, object);
+  add_lock_headers(exchange, bucket, object);
   TRY_VOID(override_headers(exchange));
   if (!selected && lowercase(request.headers.get("x-amz-checksum-mode")) == "enabled")
     exchange.add_checksum_headers(metadata.checksum, true);

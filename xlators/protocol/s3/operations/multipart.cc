@@ -108,8 +108,9 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
   TRY(upload.headers, headers_to_store(headers));
   NewObject object;
   TRY(object.tags, tags_from_header(headers.get("x-amz-tagging")));
-  TRY_VOID(admit_upload(exchange, bucket, key, object));
+  TRY_VOID(admit_upload(exchange, bucket, key, headers, object));
   upload.tags = object.tags;
+  upload.lock = object.lock;
   TRY_VOID(choose_checksum(headers, upload));
   TRY_VOID(check_destination(bucket, key, {}));
   TRY(const std::string id, Upload::create(bucket, key, upload));

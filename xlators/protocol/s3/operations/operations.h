@@ -30,6 +30,16 @@ Result<Void> delete_bucket_policy(Exchange& exchange);
 Result<Void> get_bucket_versioning(Exchange& exchange);
 Result<Void> put_bucket_versioning(Exchange& exchange);
 
+// locks.cc
+Result<Void> get_lock_configuration(Exchange& exchange);
+Result<Void> put_lock_configuration(Exchange& exchange);
+Result<Void> get_retention(Exchange& exchange);
+Result<Void> put_retention(Exchange& exchange);
+Result<Void> get_legal_hold(Exchange& exchange);
+Result<Void> put_legal_hold(Exchange& exchange);
+/// Adds as much of the object's lock to the reply as the caller may see. Does not suspend.
+void add_lock_headers(const Exchange& exchange, const Bucket& bucket, const Object& object);
+
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);
 Result<Void> put_tagging(Exchange& exchange);

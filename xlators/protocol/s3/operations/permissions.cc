@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -62,6 +63,14 @@ Result<Void> check_further_action(const Exchange& exchange, const Bucket& bucket
   return refuse(
       codes::access_denied,
       fmt::format("For this request, the bucket's policy must also allow s3:{}.", action));
+}
+
+bool bypasses_governance(const Exchange& exchange, const Bucket& bucket, std::string_view key) {
+  if (exchange.authentication.key == nullptr ||
+      lowercase(exchange.request.headers.get("x-amz-bypass-governance-retention")) != "true")
+    return false;
+  const Result<Bucket> view = authorize(exchange, bucket, "BypassGovernanceRetention", key);
+  return view && view->check_owner();
 }
 
 Result<Void> check_unsigned(const Exchange& exchange) {

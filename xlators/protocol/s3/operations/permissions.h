@@ -18,6 +18,9 @@ Result<Bucket> authorize(const Exchange& exchange, const Bucket& bucket, std::st
 Result<Void> check_further_action(const Exchange& exchange, const Bucket& bucket,
                                   std::string_view action, std::string_view key);
 
+/// Whether the request asks to bypass the retention of the mode GOVERNANCE, and may do so.
+bool bypasses_governance(const Exchange& exchange, const Bucket& bucket, std::string_view key);
+
 /// Refuses an unsigned request that is certain to fail, before its body is read. It does not reveal
 /// whether the bucket exists. Suspends.
 Result<Void> check_unsigned(const Exchange& exchange);

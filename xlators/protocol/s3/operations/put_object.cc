@@ -89,7 +89,7 @@ Result<Void> put_object(Exchange& exchange) {
   NewObject object{.condition = WriteCondition::from(headers)};
   TRY(object.metadata.headers, headers_to_store(headers));
   TRY(object.tags, tags_from_header(headers.get("x-amz-tagging")));
-  TRY_VOID(admit_upload(exchange, bucket, key, object));
+  TRY_VOID(admit_upload(exchange, bucket, key, headers, object));
   if (key.is_directory() && body->length() > 0) return directory_has_data();
   // For a small body, the lookup would cost more than it can save.
   if (object.condition.is_set() || body->length().value_or(block_bytes) >= block_bytes)
@@ -123,7 +123,7 @@ Result<Void> post_object(Exchange& exchange) {
   TRY(object.metadata.headers, headers_to_store(fields));
   TRY(object.tags, fields.has("tagging") ? tags_from_xml(fields.get("tagging"), object_tags_max)
                                          : tags_from_header(fields.get("x-amz-tagging")));
-  TRY_VOID(admit_upload(exchange, bucket, key, object));
+  TRY_VOID(admit_upload(exchange, bucket, key, fields, object));
   const auto receive_file = [&](const BlockWriter& write) -> Result<ContentDigests> {
     ContentHasher hasher(promised.checksum_kind != nullptr ? promised.checksum_kind
                                                            : checksum_kind);

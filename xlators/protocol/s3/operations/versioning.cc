@@ -37,6 +37,9 @@ Result<Void> put_bucket_versioning(Exchange& exchange) {
   TRY_VOID(bucket.check_owner());
   TRY(const std::optional<Versioning> versioning, requested_versioning(exchange.document));
   if (!versioning) return exchange.response.send_empty(200);
+  if (bucket.settings().has_object_lock && *versioning != Versioning::enabled)
+    return refuse(codes::invalid_bucket_state,
+                  "The bucket has object lock, so its versioning cannot be suspended.");
   if (exchange.settings->is_worm || exchange.settings->has_file_level_worm)
     return unsupported("versioning on a volume with features.worm or features.worm-file-level");
   TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {

@@ -90,6 +90,11 @@ Result<Void> Bucket::check_owner() const {
   return refuse(codes::access_denied, "Only the bucket's owner may do this.");
 }
 
+ObjectLock Bucket::lock_of(const Object& object) const {
+  if (!settings_->has_object_lock) return {};
+  return ObjectLock::from_xattr(object.node.xattrs.get_bytes(xattrs::lock));
+}
+
 Result<Void> Bucket::check_exists() const {
   TRY_VOID(find_again());
   return Void{};
@@ -111,8 +116,9 @@ Result<std::optional<Node>> Bucket::find_directory(Path path) const {
 }
 
 Result<std::optional<Object>> Bucket::object_in(const InodePtr& directory, const Key& key) const {
-  TRY(std::optional<Node> node,
-      files_.find(directory, key.name(), {xattrs::metadata, xattrs::tags, xattrs::implicit}));
+  std::vector<KeyName> wanted{xattrs::metadata, xattrs::tags, xattrs::implicit};
+  if (settings_->has_object_lock) wanted.push_back(xattrs::lock);
+  TRY(std::optional<Node> node, files_.find(directory, key.name(), wanted));
   if (!node || node->stat.is_dir() != key.is_directory()) return std::nullopt;
   TRY(std::optional<ObjectMetadata> metadata,
       key.is_directory() ? directory_object(files_, *node) : metadata_of(*node));
@@ -212,8 +218,9 @@ Result<Void> Bucket::try_prune(Path path) const {
     TRY(const auto is_empty, unless_gone(is_empty_directory(files_, directory.inode)));
     if (!is_empty.value_or(true)) break;
     const InodePtr& parent = chain[depth - 1].inode;
-    TRY_VOID(path.front() == own_directory_name ? remove_own_directory(parent, path[depth - 1])
-                                                : remove_directory(parent, path[depth - 1]));
+    const bool bypasses_bin = path.front() == own_directory_name || settings_->has_object_lock;
+    TRY_VOID(bypasses_bin ? remove_own_directory(parent, path[depth - 1])
+                          : remove_directory(parent, path[depth - 1]));
   }
   return Void{};
 }

@@ -44,6 +44,8 @@ class Bucket {
   Bucket with_settings(std::shared_ptr<const BucketSettings> settings) const;
   /// errors  AccessDenied: the caller is neither the owner nor root
   Result<Void> check_owner() const;
+  /// Outside a bucket with object lock it is empty, even if the file is a copy of a locked one.
+  ObjectLock lock_of(const Object& object) const;
   /// errors  NoSuchBucket: the bucket has been deleted since it was found
   Result<Void> check_exists() const;
   /// Looks the bucket up again. The result has no settings. errors  as check_exists

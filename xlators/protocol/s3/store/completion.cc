@@ -88,7 +88,8 @@ Result<NewObject> describe_object(const Upload& upload, const Completion& comple
                                   const ChosenParts& parts) {
   NewObject object{.metadata = {.upload_id = upload.id(), .headers = upload.description().headers},
                    .tags = upload.description().tags,
-                   .condition = completion.condition};
+                   .condition = completion.condition,
+                   .lock = upload.description().lock};
   Digest etag(Algorithm::md5);
   std::vector<std::uint64_t> sizes;
   for (const ChosenPart& part : parts) {

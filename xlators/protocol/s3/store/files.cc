@@ -8,6 +8,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/keys.h"
+#include "protocol/s3/locked_objects.h"
 #include "protocol/s3/stored_names.h"
 #include "xlators/protocol/s3/errors.h"
 
@@ -48,15 +49,19 @@ Files Files::privileged() const {
   return files;
 }
 
-Dict Files::with_new_gfid(Dict xdata) const {
-  xdata.set_gfid(keys::gfid_req, gfids_->next(lane()));
+Dict Files::with_new_gfid(const InodePtr& parent, Dict xdata) const {
+  if (xdata.contains(keys::gfid_req)) return xdata;
+  const Gfid gfid = gfids_->next(lane());
+  xdata.set_gfid(keys::gfid_req, locked_objects::is_marked(parent->gfid())
+                                     ? locked_objects::with_mark(gfid)
+                                     : gfid);
   return xdata;
 }
 
 Result<std::optional<Node>> Files::find(const InodePtr& directory, std::string_view name,
                                         std::span<const KeyName> xattrs) const {
   // A file that was put directly on a brick gets its gfid from the first lookup.
-  Lookup op{.loc = Loc::of(directory, name), .xdata = with_new_gfid({})};
+  Lookup op{.loc = Loc::of(directory, name), .xdata = with_new_gfid(directory)};
   for (const KeyName xattr : xattrs) op.xdata.set_int(xattr, 0);
   Result<Lookup::Reply> reply = send(op);
   // ESTALE can also mean that the name was replaced during the lookup.
@@ -84,7 +89,7 @@ Result<Node> Files::make_directory(const InodePtr& parent, std::string_view name
   TRY(const Mkdir::Reply reply, send(Mkdir{.loc = Loc::of(parent, name),
                                            .mode = mode,
                                            .umask = gateway_umask,
-                                           .xdata = with_new_gfid(std::move(xattrs))}));
+                                           .xdata = with_new_gfid(parent, std::move(xattrs))}));
   return Node{inodes().intern(reply.stat), reply.stat};
 }
 
@@ -94,19 +99,19 @@ Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name,
                                        .flags = O_RDWR | O_CREAT | O_EXCL,
                                        .mode = mode,
                                        .umask = gateway_umask,
-                                       .xdata = with_new_gfid({})}));
+                                       .xdata = with_new_gfid(directory)}));
   return std::move(reply.fd);
 }
 
 Result<Iatt> Files::create_empty(const InodePtr& directory, std::string_view name) const {
-  TRY(const Mknod::Reply reply,
-      send(Mknod{
-          .loc = Loc::of(directory, name), .mode = S_IFREG | 0600, .xdata = with_new_gfid({})}));
+  TRY(const Mknod::Reply reply, send(Mknod{.loc = Loc::of(directory, name),
+                                           .mode = S_IFREG | 0600,
+                                           .xdata = with_new_gfid(directory)}));
   return reply.stat;
 }
 
-Result<Void> Files::remove_own(const InodePtr& directory, std::string_view name) const {
-  Unlink op{.loc = Loc::of(directory, name)};
+Result<Void> Files::remove_own(const InodePtr& directory, std::string_view name, Dict xdata) const {
+  Unlink op{.loc = Loc::of(directory, name), .xdata = std::move(xdata)};
   salvage::exempt(op.xdata);
   op.xdata.set_int(recycle::bypass_key, 1);
   TRY_VOID(unless_gone(send(std::move(op))));

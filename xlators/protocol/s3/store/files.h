@@ -77,7 +77,7 @@ class Files : public FileClient {
   /// Creates an empty file that does not exist yet, without opening it.
   Result<Iatt> create_empty(const InodePtr& directory, std::string_view name) const;
   /// Removes a file of the gateway's own, bypassing the recycle bin. It need not exist.
-  Result<Void> remove_own(const InodePtr& directory, std::string_view name) const;
+  Result<Void> remove_own(const InodePtr& directory, std::string_view name, Dict xdata = {}) const;
 
   Result<FdPtr> open(const InodePtr& file, std::int32_t flags) const;
   /// Returns fewer bytes only at the end of the file.
@@ -117,7 +117,8 @@ class Files : public FileClient {
                          const Dict& xdata = {}) const;
 
  private:
-  Dict with_new_gfid(Dict xdata) const;
+  /// Keeps a gfid that the caller has chosen. In a bucket with object lock, the gfid is marked.
+  Dict with_new_gfid(const InodePtr& parent, Dict xdata = {}) const;
 
   Xlator* gateway_;
   const Log* log_;

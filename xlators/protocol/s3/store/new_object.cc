@@ -45,7 +45,8 @@ Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key
 }
 
 /// Returns whether the synced file still has the mtime for which the metadata is valid.
-Result<bool> stamp_and_sync(const Files& files, const FdPtr& fd, NewObject& object) {
+Result<bool> stamp_and_sync(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
+  const Files& files = bucket.files();
   const FileTime now = files.lane().wall_time();
   TRY(const Fsetattr::Reply changed,
       files.send(Fsetattr{.fd = fd, .stbuf = {.mtime = now}, .valid = setattr_valid::mtime}));
@@ -53,6 +54,10 @@ Result<bool> stamp_and_sync(const Files& files, const FdPtr& fd, NewObject& obje
   Dict values;
   values.set_bytes(xattrs::metadata, object.metadata.encode());
   if (!object.tags.empty()) values.set_bytes(xattrs::tags, object.tags.to_record());
+  ObjectLock lock = object.lock;
+  if (const auto& fallback = bucket.settings().default_retention; fallback && !lock.retention)
+    lock.retention = fallback->starting_at(now);
+  if (const auto xattr = lock.to_xattr()) values.set_bytes(xattrs::lock, *xattr);
   TRY_VOID(files.set_xattrs(fd, values));
   TRY(const Fsync::Reply synced, files.send(Fsync{.fd = fd}));
   return synced.poststat.is_valid() && synced.poststat.mtime == object.metadata.mtime;
@@ -61,10 +66,9 @@ Result<bool> stamp_and_sync(const Files& files, const FdPtr& fd, NewObject& obje
 /// The data of a small object travels with its mtime, so no flush comes first. A write that was
 /// retried can then change the mtime, but only before the first sync.
 Result<Void> store_attributes(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
-  const Files& files = bucket.files();
   object.metadata.is_versioned = bucket.settings().versioning == Versioning::enabled;
-  TRY(const bool is_valid, stamp_and_sync(files, fd, object));
-  if (!is_valid) TRY_VOID(stamp_and_sync(files, fd, object));
+  TRY(const bool is_valid, stamp_and_sync(bucket, fd, object));
+  if (!is_valid) TRY_VOID(stamp_and_sync(bucket, fd, object));
   return Void{};
 }
 

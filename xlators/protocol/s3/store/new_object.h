@@ -27,6 +27,7 @@ struct NewObject {
   ObjectMetadata metadata;  ///< The functions below set its mtime.
   Fields tags;
   WriteCondition condition;
+  ObjectLock lock = {};  ///< Without a retention, the object gets the default of its bucket.
   /// The functions below set it if the bucket has versioning enabled.
   std::string version_id = {};
 };

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/store/removal.h"
 
 #include "protocol/names/replace_condition.h"
+#include "protocol/recycle.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/upload.h"
@@ -85,7 +86,7 @@ Result<Deleted> remove_locked(LockedKey& locked, const Deletion& deletion) {
   }
   if (victim == nullptr) return Deleted{};
   if (victim->is_marker) deleted.marker_id = history.id_of(*victim);
-  TRY_VOID(locked.remove(*victim));
+  TRY_VOID(locked.remove(*victim, deletion.bypasses_governance));
   return deleted;
 }
 
@@ -151,7 +152,10 @@ Result<Void> remove_directories(const Bucket& bucket, const Leftovers& leftovers
                     : own.remove_directory(loc.parent, loc.name));
   }
   const auto remove_last = [&] {
-    return bucket.files().unchecked().perform(Rmdir{.loc = leftovers.directories.front().loc});
+    Rmdir op{.loc = leftovers.directories.front().loc};
+    // A mount could not restore a bucket with object lock.
+    if (bucket.settings().has_object_lock) op.xdata.set_int(recycle::bypass_key, 1);
+    return bucket.files().unchecked().perform(std::move(op));
   };
   return leftovers.own_directory ? without_settings(bucket, remove_last) : remove_last();
 }

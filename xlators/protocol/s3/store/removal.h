@@ -15,6 +15,7 @@ struct Deletion {
   /// Without it, a bucket with versions gets a delete marker.
   std::optional<std::string_view> version_id;
   DeleteCondition condition;
+  bool bypasses_governance = false;
 };
 
 struct Deleted {

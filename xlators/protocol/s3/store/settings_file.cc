@@ -7,6 +7,7 @@
 #include "protocol/brick/salvage.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/s3/keys.h"
+#include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 
 namespace ashlar::s3 {
@@ -15,9 +16,13 @@ namespace {
 constexpr int settings_attempts_max = 20;
 
 struct StoredSettings {
-  std::shared_ptr<const BucketSettings> settings = std::make_shared<const BucketSettings>();
+  std::shared_ptr<const BucketSettings> settings;
   Gfid file;  ///< Null if there is none.
 };
+
+StoredSettings initial_settings(const Bucket& bucket) {
+  return {std::make_shared<const BucketSettings>(BucketSettings::initial(bucket.node().stat.gfid))};
+}
 
 std::unexpected<Error> name_is_taken(const Bucket& bucket) {
   return refuse(codes::invalid_bucket_state,
@@ -54,11 +59,11 @@ Result<std::shared_ptr<const BucketSettings>> read_settings_file(const Bucket& b
 Result<StoredSettings> read_stored_once(const Bucket& bucket) {
   const Files own = bucket.files().housekeeping();
   TRY(const std::optional<Node> directory, own.find(bucket.node().inode, own_directory_name));
-  if (!directory) return StoredSettings{};
+  if (!directory) return initial_settings(bucket);
   // After a recursive chown, a bucket must not silently lose its settings.
   if (!is_own_directory(*directory)) return name_is_taken(bucket);
   TRY(const std::optional<Node> file, own.find(directory->inode, settings_file_name));
-  if (!file) return StoredSettings{};
+  if (!file) return initial_settings(bucket);
   DirectoryState& cached = own.state_of(bucket.node().inode);
   if (cached.settings_file != file->stat.gfid) {
     TRY(cached.settings, read_settings_file(bucket, *file));
@@ -124,7 +129,9 @@ Result<Node> ensure_settings_directory(const Bucket& bucket) {
 }
 
 Result<Bucket> load_settings(const Bucket& bucket) {
-  if (!bucket.node().xattrs.contains(xattrs::configured)) return bucket;
+  const Node& node = bucket.node();
+  if (!node.xattrs.contains(xattrs::configured) && !locked_objects::is_marked(node.stat.gfid))
+    return bucket;
   TRY(StoredSettings stored, read_stored(bucket));
   return bucket.with_settings(std::move(stored.settings));
 }

@@ -1,6 +1,7 @@
 // Takes the lock of a key, examines its versions, and takes the steps that change them.
 #include "xlators/protocol/s3/versions/locked_key.h"
 
+#include <fmt/core.h>
 #include <unistd.h>
 
 #include "core/check.h"
@@ -10,6 +11,7 @@
 #include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
+#include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/encoding.h"
@@ -18,7 +20,8 @@
 namespace ashlar::s3 {
 namespace {
 
-constexpr KeyName version_xattrs[] = {xattrs::metadata, xattrs::tags, keys::acl_access};
+constexpr KeyName version_xattrs[] = {xattrs::metadata, xattrs::tags, xattrs::lock,
+                                      keys::acl_access};
 
 /// Turns the error for an object that another client has removed into a reason to start again.
 Result<Void> refusal_if_gone(Result<Void> outcome) {
@@ -26,6 +29,19 @@ Result<Void> refusal_if_gone(Result<Void> outcome) {
 }
 
 }  // namespace
+
+Result<Void> confirm_time(const Bucket& bucket, std::int64_t time_s) {
+  const Files& files = bucket.files();
+  Dict xdata;
+  xdata.set_int(locked_objects::not_before, time_s);
+  Result<Void> outcome = files.with_lock(
+      bucket.node().inode, fmt::format("{}-{:x}", own_directory_name, files.lane().random()),
+      [](const Files&) { return Void{}; }, xdata);
+  if (outcome || outcome.error() != Errno::perm) return outcome;
+  files.log().error("the clock of this node is ahead of those of the bricks; set it");
+  return refuse(codes::access_denied,
+                "The date has passed by the gateway's clock, but not by those of the bricks.");
+}
 
 Result<Void> unlink_examined(const Files& files, const Loc& name, Dict xdata) {
   xdata.set_int(unlink_keys::durable_unlink, 1);
@@ -181,7 +197,13 @@ Result<std::string> LockedKey::add_marker() {
   return std::string(history_.id_of(history_.versions().front()));
 }
 
-Result<Void> LockedKey::remove(const Version& version) {
+Result<Void> LockedKey::remove(const Version& version, bool bypasses_governance) {
+  if (bucket_.settings().has_object_lock && !version.is_marker) {
+    TRY(const Object object, look_up(version));
+    TRY(const std::optional<std::int64_t> ended_s,
+        bucket_.lock_of(object).check_removal(now(), bypasses_governance));
+    if (ended_s) TRY_VOID(rely_on_time(*ended_s));
+  }
   const std::deque<Version>& versions = history_.versions();
   const std::string name = version.name;
   const bool is_latest = &version == &versions.front();
@@ -195,7 +217,37 @@ Result<Void> LockedKey::remove(const Version& version) {
   return Void{};
 }
 
+Result<Void> LockedKey::set_retention(const Object& object,
+                                      const std::optional<Retention>& retention,
+                                      bool bypasses_governance) {
+  ObjectLock lock = bucket_.lock_of(object);
+  TRY(const std::optional<std::int64_t> ended_s,
+      lock.check_retention(retention, now(), bypasses_governance));
+  if (ended_s) TRY_VOID(rely_on_time(*ended_s));
+  lock.retention = retention;
+  return store_lock(object, lock);
+}
+
+Result<Void> LockedKey::set_legal_hold(const Object& object, bool is_on) {
+  ObjectLock lock = bucket_.lock_of(object);
+  lock.is_held = is_on;
+  return store_lock(object, lock);
+}
+
+Result<Void> LockedKey::rely_on_time(std::int64_t time_s) {
+  if (not_before_s_ >= time_s) return Void{};
+  TRY_VOID(confirm_time(bucket_, time_s));
+  not_before_s_ = time_s;
+  return Void{};
+}
+
 // --- Steps --------------------------------------------------------------------------------------
+
+Dict LockedKey::step_xdata() const {
+  Dict xdata;
+  if (not_before_s_) xdata.set_int(locked_objects::not_before, *not_before_s_);
+  return xdata;
+}
 
 Result<Void> LockedKey::check_room() const {
   if (history_.versions().size() < versions_max) return Void{};
@@ -229,7 +281,7 @@ Result<std::optional<Version>> LockedKey::keep_current(const Files& creator) {
 }
 
 Result<Void> LockedKey::unlink_current() {
-  Dict xdata;
+  Dict xdata = step_xdata();
   if (bucket_.settings().has_versions()) xdata.set_int(recycle::bypass_key, 1);
   TRY_VOID(sync());
   TRY_VOID(unlink_examined(
@@ -244,7 +296,8 @@ Result<Void> LockedKey::restore(const Version& version) {
   if (holder_ && !holder_->stat.is_regular()) return key_is_directory();
   const Files& own = own_.files();
   const std::string name = version.name;
-  Rename op{.from = Loc::of(history_directory_, name, own.inodes().intern(version.stat))};
+  Rename op{.from = Loc::of(history_directory_, name, own.inodes().intern(version.stat)),
+            .xdata = step_xdata()};
   op.xdata.set_gfid(replace_condition::key, holder_ ? holder_->stat.gfid : Gfid::null());
   salvage::exempt(op.xdata);
   const auto rename = [&](const InodePtr& directory) -> Result<Void> {
@@ -268,11 +321,12 @@ Result<Void> LockedKey::restore(const Version& version) {
 Result<Void> LockedKey::unlink_entry(const std::string& name) {
   TRY_VOID(sync());
   has_unsynced_steps_ = true;
-  return own_.files().remove_own(history_directory_, name);
+  return own_.files().remove_own(history_directory_, name, step_xdata());
 }
 
 /// Removes the null versions and markers that the latest one has replaced.
 Result<Void> LockedKey::unlink_older_nulls() {
+  check(!bucket_.settings().has_object_lock, "versioning is never suspended with object lock");
   std::vector<std::string> names;
   const std::deque<Version>& versions = history_.versions();
   for (std::size_t i = 1; i < versions.size(); ++i)
@@ -282,6 +336,22 @@ Result<Void> LockedKey::unlink_older_nulls() {
     history_.remove_entry(name);
   }
   return Void{};
+}
+
+Result<Void> LockedKey::store_lock(const Object& object, const ObjectLock& lock) {
+  const Files& own = own_.files();
+  const InodePtr& file = object.node.inode;
+  // An interrupted request may have given the file its name, and a power loss must not undo that.
+  TRY_VOID(sync());
+  if (const std::optional<std::string> xattr = lock.to_xattr()) {
+    Setxattr op{.loc = Loc::of(file), .xdata = step_xdata()};
+    op.dict.set_bytes(xattrs::lock, *xattr);
+    TRY_VOID(own.perform(std::move(op)));
+  } else if (object.node.xattrs.contains(xattrs::lock)) {
+    TRY_VOID(own.perform(Removexattr{
+        .loc = Loc::of(file), .name_ = std::string(xattrs::lock.text), .xdata = step_xdata()}));
+  }
+  return own.sync(file);
 }
 
 /// The sync of a directory commits the journal of each brick, and so covers all earlier steps.

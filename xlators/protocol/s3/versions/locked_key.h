@@ -48,11 +48,21 @@ class LockedKey {
   /// Removes a version or a marker for good. If it is the latest, the next version becomes current.
   /// version  an element of history()
   /// errors   ObjectParentIsFile, ExistingObjectIsDirectory: the next version cannot get the name
-  Result<Void> remove(const Version& version);
+  ///          AccessDenied: the version is retained or held
+  Result<Void> remove(const Version& version, bool bypasses_governance = false);
+  /// Durably replaces the retention or the legal hold of a version that look_up() has returned.
+  /// errors  AccessDenied: the present retention forbids it
+  Result<Void> set_retention(const Object& object, const std::optional<Retention>& retention,
+                             bool bypasses_governance);
+  Result<Void> set_legal_hold(const Object& object, bool is_on);
+  /// Declares that the following changes are right only if this time has passed.
+  /// errors  as confirm_time
+  Result<Void> rely_on_time(std::int64_t time_s);
 
  private:
   LockedKey(Bucket bucket, const Key& key);
-  std::int64_t now_ns() const { return to_nanoseconds(own_.files().lane().wall_time()); }
+  FileTime now() const { return own_.files().lane().wall_time(); }
+  std::int64_t now_ns() const { return to_nanoseconds(now()); }
   bool is_suspended() const { return bucket_.settings().versioning == Versioning::suspended; }
 
   Result<Void> examine();
@@ -68,7 +78,10 @@ class LockedKey {
   Result<Void> restore(const Version& version);
   Result<Void> unlink_entry(const std::string& name);
   Result<Void> unlink_older_nulls();
+  Result<Void> store_lock(const Object& object, const ObjectLock& lock);
   Result<Void> sync();
+  /// Returns the xdata with which every step begins.
+  Dict step_xdata() const;
 
   const Bucket bucket_, own_;
   const Key& key_;
@@ -78,10 +91,17 @@ class LockedKey {
   InodePtr history_directory_;  ///< Null if there is none.
   History history_;
   Semaphore* permit_ = nullptr;  ///< Is held while a long history is in memory.
+  std::optional<std::int64_t> not_before_s_;
   bool has_begun_change_ = false;
   /// The lock's last holder may have died before its sync, so this begins as true.
   bool has_unsynced_steps_ = true;
 };
+
+/// Asks a quorum of bricks whether the time has passed, with a request that changes nothing. If
+/// only the change itself carried the time, a brick with the gateway's wrong clock would accept it,
+/// and heal might spread it.
+/// errors  AccessDenied: their clocks are more than a minute earlier
+Result<Void> confirm_time(const Bucket& bucket, std::int64_t time_s);
 
 /// Durably unlinks the name, if it still leads to `name.inode`.
 /// xdata   of the UNLINK

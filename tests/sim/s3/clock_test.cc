@@ -1,0 +1,37 @@
+// A gateway whose clock is ahead cannot end a retention, because the bricks check its time.
+#include "protocol/s3/locked_objects.h"
+#include "tests/sim/s3/simulated_gateway.h"
+#include "tests/unit/xlators/protocol/s3/text_source.h"
+#include "xlators/protocol/s3/versions/locked_key.h"
+
+namespace ashlar::sim {
+namespace {
+
+class S3Clock : public testing::TestWithParam<const char*> {};
+
+TEST_P(S3Clock, BricksRefuseATimeThatIsOverAMinuteAhead) {
+  SimulatedGateway::run(GetParam(), 1, [](SimulatedGateway& gateway) {
+    ASSERT_EQ(gateway.request("PUT", "/bucket/a", "data").status, 200);
+    const Log log("test");
+    GfidSequence gfids;
+    const s3::Files files(gateway.site.client().top(), log, gfids, {.pid = 1});
+    const s3::Bucket bucket = s3::Bucket::find(files, "bucket").value();
+    const std::int64_t now_s = gateway.lane.wall_time().sec;
+    const auto unlink_at = [&](std::int64_t time_s) {
+      Dict xdata;
+      xdata.set_int(locked_objects::not_before, time_s);
+      return s3::code(files.remove_own(bucket.node().inode, "a", xdata));
+    };
+    EXPECT_EQ(s3::code(s3::confirm_time(bucket, now_s + 70)), "AccessDenied");
+    EXPECT_EQ(unlink_at(now_s + 70), "AccessDenied");
+    EXPECT_EQ(gateway.request("GET", "/bucket/a").body, "data");
+    EXPECT_EQ(s3::code(s3::confirm_time(bucket, now_s + 50)), "ok");
+    EXPECT_EQ(unlink_at(now_s + 50), "ok");
+    EXPECT_EQ(gateway.request("GET", "/bucket/a").status, 404);
+  });
+}
+
+INSTANTIATE_TEST_SUITE_P(Layouts, S3Clock, testing::Values("distribute2", "replica3", "disperse3"));
+
+}  // namespace
+}  // namespace ashlar::sim
