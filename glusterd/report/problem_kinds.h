@@ -74,6 +74,8 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"recycle-down", "recycle", "recycle bins do not expire", of_volume, true},
     {"recycle-early", "recycle", "deleted files expire early", of_volume},
     {"s3-down", "s3", "S3 gateways are offline", of_volume, true},
+    {"s3-lifecycle-late", "s3", "lifecycle rules of S3 buckets are not applied", of_volume},
+    {"s3-lifecycle-day", "s3", "lifecycle rules of S3 buckets use a shortened day", of_volume},
     {"georep-faulty", "geo-replication", "geo-replication sessions are faulty", of_volume},
     {"georep-stopped", "geo-replication", "geo-replication sessions do not run", of_volume},
     {"georep-failures", "geo-replication", "geo-replication sessions cannot replicate some items", of_volume},

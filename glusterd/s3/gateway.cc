@@ -62,6 +62,8 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway,
   if (version_of_pool < s3::bucket_settings::pool_version) block.set("older-nodes", "on");
   if (is_enabled(volume, "features.worm-file-level")) block.set("worm-file-level", "on");
   if (volume.stripe > 1) block.set("striped", "on");
+  if (const auto day = volume.options.find("debug.s3-lifecycle-day"); day != volume.options.end())
+    block.set("lifecycle-day", day->second);
   if (!gateway.keys.empty())
     block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
   volfile.volumes.push_back(std::move(block));

@@ -32,6 +32,27 @@ std::string why_not_running(const RestartFacts& restarts) {
                               : "the process is not running";
 }
 
+void check_s3_lifecycle(const ClusterState& state, const S3Facts& gateway, Findings& all) {
+  const std::string& volume = gateway.volume;
+  if (!gateway.status.late_buckets.empty())
+    all.about(volume).problem(
+        coded("s3-lifecycle-late"),
+        fmt::format("the lifecycle rules of these buckets of volume {} have had no complete pass "
+                    "for three days: {}",
+                    volume, gateway.status.late_buckets),
+        fmt::format("Look for 'lifecycle' in {}-s3.log on each node, and remove the cause. The "
+                    "gateways try again every hour",
+                    volume));
+  const VolumeRecord* record = state.find(volume);
+  if (record != nullptr && record->volume.options.contains("debug.s3-lifecycle-day"))
+    all.about(volume).warning(
+        coded("s3-lifecycle-day"),
+        fmt::format("debug.s3-lifecycle-day is set on volume {}, so lifecycle rules delete "
+                    "objects early",
+                    volume),
+        fmt::format("Run 'gluster volume reset {} debug.s3-lifecycle-day'", volume));
+}
+
 }  // namespace
 
 S3Facts S3Gateways::ask(const std::string& volume) const {
@@ -81,6 +102,9 @@ void S3Gateways::add_metrics(Services&, const NodeFacts&, MetricsText& out) cons
       &s3::GatewayStatus::bytes_received);
   add("ashlar_s3_sent_bytes_total", "counter", "Bytes sent to S3 clients.",
       &s3::GatewayStatus::bytes_sent);
+  add("ashlar_s3_lifecycle_deletions_total", "counter",
+      "Versions, delete markers and uploads that lifecycle rules have removed.",
+      &s3::GatewayStatus::lifecycle_deletions);
   out.family("ashlar_s3_requests_total", "counter", "S3 requests, by operation and HTTP status.");
   for (const S3Facts& one : gateways_)
     for (const auto& [kind, count] : one.status.requests)
@@ -90,8 +114,9 @@ void S3Gateways::add_metrics(Services&, const NodeFacts&, MetricsText& out) cons
                  static_cast<double>(count));
 }
 
-void S3Gateways::check(Services&, const NodeFacts&, Findings& all) {
+void S3Gateways::check(Services& services, const NodeFacts&, Findings& all) {
   for (const S3Facts& gateway : gateways_) {
+    check_s3_lifecycle(services.cluster.state(), gateway, all);
     if (gateway.is_online()) continue;
     all.about(gateway.volume)
         .problem(coded("s3-down"),

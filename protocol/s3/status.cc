@@ -19,6 +19,8 @@ Dict GatewayStatus::encode() const {
   fields.set_uint(DictKey("connections"), connections);
   fields.set_uint(DictKey("bytes_received"), bytes_received);
   fields.set_uint(DictKey("bytes_sent"), bytes_sent);
+  fields.set_uint(DictKey("lifecycle_deletions"), lifecycle_deletions);
+  fields.set_text(DictKey("late_buckets"), late_buckets);
   for (const auto& [kind, count] : requests) {
     const std::string key =
         fmt::format("{}{}.{}", requests_prefix, kind.http_status, kind.operation);
@@ -34,7 +36,9 @@ GatewayStatus GatewayStatus::decode(const Dict& fields) {
   GatewayStatus status{.failure = std::string(fields.get_text("failure").value_or("")),
                        .connections = number("connections"),
                        .bytes_received = number("bytes_received"),
-                       .bytes_sent = number("bytes_sent")};
+                       .bytes_sent = number("bytes_sent"),
+                       .lifecycle_deletions = number("lifecycle_deletions"),
+                       .late_buckets = std::string(fields.get_text("late_buckets").value_or(""))};
   for (const auto& [key, value] : fields) {
     const std::string_view text = key.text();
     if (!text.starts_with(requests_prefix)) continue;

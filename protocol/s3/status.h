@@ -36,6 +36,10 @@ struct GatewayStatus {
   std::uint64_t connections = 0;  ///< That are open now.
   std::uint64_t bytes_received = 0, bytes_sent = 0;
   std::map<RequestKind, std::uint64_t> requests = {};
+  /// The versions, delete markers and unfinished uploads that lifecycle rules have removed.
+  std::uint64_t lifecycle_deletions = 0;
+  /// The first few buckets whose rules have had no complete pass for three days, with commas.
+  std::string late_buckets = {};
 
   Dict encode() const;
   /// Ignores unknown keys, which a later release may add.

@@ -15,6 +15,8 @@ inline constexpr KeyName lock{"user.ashlar.s3.lock"};
 inline constexpr KeyName implicit{"user.ashlar.s3.implicit"};
 /// On a bucket that may have settings. Requests for other buckets do not look for them.
 inline constexpr KeyName configured{"user.ashlar.s3.configured"};
+/// On the gateway's own directory in a bucket: the last complete pass of its lifecycle rules.
+inline constexpr KeyName lifecycle_pass{"user.ashlar.s3.pass"};
 }  // namespace xattrs
 
 /// The gateway's own directory in a bucket. No key has this name as a component.

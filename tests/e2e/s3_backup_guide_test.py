@@ -37,5 +37,6 @@ def test_a_backup_survives_the_theft_of_its_key(box):
     site.follow(GUIDE, "Add two keys")
     add_keys(site)
     site.nodes["client1"].file("/root/policy.json").write_text(block("json"))
-    for heading in ("Create the bucket", "Back up", "Try to destroy the backup", "Recover"):
+    for heading in ("Create the bucket", "Back up", "Try to destroy the backup", "Recover",
+                    "Free the space of old versions"):
         site.follow(GUIDE, heading)

@@ -17,6 +17,7 @@ fuzz_targets = {
   's3_form_fuzz': [s3_formats_dep],
   's3_history_fuzz': [s3_formats_dep],
   's3_http_fuzz': [s3_formats_dep],
+  's3_lifecycle_fuzz': [s3_formats_dep],
   's3_lock_fuzz': [s3_formats_dep],
   's3_policy_fuzz': [s3_formats_dep],
   's3_records_fuzz': [s3_formats_dep],

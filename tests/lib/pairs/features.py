@@ -11,8 +11,7 @@ import subprocess
 from pathlib import Path
 
 from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
-                 s3_locks, s3_policies, s3_versions,
-                 snapshots, trees, volume_check)
+                 s3_locks, s3_policies, s3_rules, s3_versions, snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
 from lib.credentials import authorize, install, refusal
@@ -345,6 +344,21 @@ class S3ObjectLock(S3Bucket):
         assert self.client.get("/locked/key") == b"newer"
 
 
+class S3Lifecycle(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "rules")
+        for key in ("early/key", "late/key", "stays"):
+            self.client.put(f"/rules/{key}", b"data")
+        self._expire("early/", ["late/key", "stays"])
+
+    def check(self, site):
+        self._expire("late/", ["stays"])
+
+    def _expire(self, prefix, rest):
+        s3_rules.set_rules(self.client, self.bucket, s3_rules.rule(f"<Prefix>{prefix}</Prefix>", s3_rules.PAST))
+        wait_for("the rule to act", lambda: list(self.client.listing(self.bucket)) == rest, timeout_s=60)
+
+
 class Provisioner(Feature):
     needs = ("quota",)
 
@@ -582,6 +596,7 @@ FEATURES = {
     "s3-policies": S3Policies,
     "s3-versions": S3Versions,
     "s3-object-lock": S3ObjectLock,
+    "s3-lifecycle": S3Lifecycle,
     "provisioner": Provisioner,
     "relay": RelayedWrites,
     "restart": ClientRestart,

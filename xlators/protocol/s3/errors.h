@@ -63,6 +63,7 @@ inline constexpr Code no_lock_configuration{"ObjectLockConfigurationNotFoundErro
 inline constexpr Code no_such_bucket{"NoSuchBucket", 404};
 inline constexpr Code no_such_cors{"NoSuchCORSConfiguration", 404};
 inline constexpr Code no_such_key{"NoSuchKey", 404};
+inline constexpr Code no_such_lifecycle{"NoSuchLifecycleConfiguration", 404};
 inline constexpr Code no_such_lock{"NoSuchObjectLockConfiguration", 404};
 inline constexpr Code no_such_policy{"NoSuchBucketPolicy", 404};
 inline constexpr Code no_such_tag_set{"NoSuchTagSet", 404};

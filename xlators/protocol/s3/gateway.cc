@@ -11,6 +11,7 @@
 #include "core/units.h"
 #include "core/xlator.h"
 #include "protocol/s3/bucket_settings.h"
+#include "xlators/protocol/s3/lifecycle/scheduler.h"
 #include "xlators/protocol/s3/server.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -23,6 +24,7 @@ class Gateway final : public Xlator {
     std::uint16_t port = default_port;
     bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false,
          striped = false;
+    std::int64_t lifecycle_day_s = 0;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -44,6 +46,9 @@ class Gateway final : public Xlator {
         key("striped", &Options::striped, "The volume is striped, so it has no object lock"),
         key("older-nodes", &Options::older_nodes,
             "Some nodes would ignore the settings of buckets, so none can be stored"),
+        key("lifecycle-day", &Options::lifecycle_day_s,
+            "For tests: the seconds that lifecycle rules take for a day; 0: real days")
+            .range(0, 86400),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -64,13 +69,21 @@ class Gateway final : public Xlator {
     shared_.content_types =
         offload([] { return ContentTypes(read_file("/etc/mime.types").value_or("")); });
     server_.set_tls(credentials_of(options_));
+    shared_.request_lifecycle_pass = [this](const std::string& bucket) {
+      lifecycle_.request_pass(bucket);
+    };
+    lifecycle_.set_day({options_.lifecycle_day_s});
+    lifecycle_.start();
     server_.start();
     server_.listen(options_.endpoint());
     nursery_.spawn([this] { maintain(); });
     return Void{};
   }
 
-  void fini() override { server_.stop(); }
+  void fini() override {
+    lifecycle_.stop();
+    server_.stop();
+  }
 
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(Options options, load_options<Options>(map, name()));
@@ -79,6 +92,7 @@ class Gateway final : public Xlator {
       server_.set_tls(credentials_of(options));
     if (describe(options.endpoint()) != describe(options_.endpoint()))
       server_.listen(options.endpoint());
+    lifecycle_.set_day({options.lifecycle_day_s});
     options_ = std::move(options);
     return Void{};
   }
@@ -92,7 +106,9 @@ class Gateway final : public Xlator {
   using Xlator::fop;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
     if (op.op != status_ipc) return next(call, op);
-    Ipc::Reply reply{.xdata = server_.status().encode()};
+    GatewayStatus status = server_.status();
+    lifecycle_.add_to(status);
+    Ipc::Reply reply{.xdata = status.encode()};
     reply.xdata.set_int(DictKey(bucket_settings::status_key), 1);
     return reply;
   }
@@ -153,6 +169,7 @@ class Gateway final : public Xlator {
   Options options_;
   SharedState shared_{*this, log_};
   Server server_{shared_};
+  LifecycleScheduler lifecycle_{shared_};
 };
 
 }  // namespace ashlar::s3

@@ -9,7 +9,7 @@ s3_formats_lib = static_library('s3-formats', 'errors.cc',
   'model/conditions.cc', 'model/content_types.cc', 'model/cors.cc', 'model/metadata.cc', 'model/names.cc',
   'model/request.cc', 'model/tags.cc', 'model/upload_records.cc',
   'model/bucket_settings.cc', 'policy/actions.cc', 'policy/bucket_policy.cc', 'policy/patterns.cc', 'policy/policy_parser.cc',
-  'model/history.cc', 'model/object_lock.cc',
+  'model/history.cc', 'model/object_lock.cc', 'lifecycle/rule_parser.cc', 'lifecycle/rules.cc',
   'text/dates.cc', 'text/encoding.cc', 'text/fields.cc', 'text/xml_reader.cc', 'text/xml_writer.cc', 'http/shared_limit.cc',
   dependencies: s3_formats_deps, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_formats_dep = declare_dependency(link_with: s3_formats_lib, dependencies: s3_formats_deps)
@@ -20,7 +20,7 @@ s3_store_lib = static_library('s3-store',
   'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc', 'store/visibility.cc',
   'store/settings_file.cc',
   'listing/history_walk.cc', 'listing/version_page.cc',
-  'versions/history_directory.cc', 'versions/locked_key.cc', 'versions/lookup.cc',
+  'versions/history_directory.cc', 'versions/locked_key.cc', 'versions/lookup.cc', 'lifecycle/pass.cc',
   dependencies: s3_formats_dep, cpp_args: xlator_cpp_args, override_options: jumbo)
 s3_store_dep = declare_dependency(link_with: s3_store_lib, dependencies: s3_formats_dep)
 
@@ -30,6 +30,6 @@ shared_module('s3', 'gateway.cc', 'server.cc',
   'operations/list_objects.cc', 'operations/multipart.cc', 'operations/put_object.cc', 'operations/tagging.cc',
   'operations/unsupported.cc', 'operations/object_attributes.cc',
   'operations/permissions.cc', 'operations/policies.cc', 'operations/upload_steps.cc', 'operations/versioning.cc',
-  'operations/locks.cc',
+  'operations/locks.cc', 'operations/lifecycle.cc', 'lifecycle/scheduler.cc',
   name_prefix: '', dependencies: s3_store_dep, cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   override_options: jumbo, install: true, install_dir: xlator_dir / 'protocol')

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/model/bucket_settings.h"
 
 #include "protocol/s3/locked_objects.h"
+#include "xlators/protocol/s3/text/encoding.h"
 #include "xlators/protocol/s3/text/fields.h"
 
 namespace ashlar::s3 {
@@ -22,6 +23,19 @@ bool read_setting(const Field& field, BucketSettings& settings) {
     const auto retention = DefaultRetention::from_xml(field.value);
     if (retention) settings.default_retention = *retention;
     return retention.has_value();
+  }
+  if (field.name == "lifecycle") {
+    Result<Lifecycle> lifecycle = Lifecycle::parse(field.value);
+    if (lifecycle) settings.lifecycle = std::move(*lifecycle);
+    return lifecycle.has_value();
+  }
+  if (field.name == "lifecycle-since") {
+    settings.lifecycle_since_s = parse_signed(field.value).value_or(0);
+    return true;
+  }
+  if (field.name == "transition-minimum") {
+    settings.transition_minimum = field.value;
+    return true;
   }
   return field.name == "bucket" || field.name == "version";
 }
@@ -50,6 +64,11 @@ std::string BucketSettings::encode(const Gfid& gfid) const {
   if (policy) record.add("policy", policy->text);
   if (has_versions()) record.add("versioning", status_text(versioning));
   if (default_retention) record.add("object-lock", DefaultRetention::to_xml(default_retention));
+  if (lifecycle) {
+    record.add("lifecycle", lifecycle->xml);
+    record.add("lifecycle-since", std::to_string(lifecycle_since_s));
+    record.add("transition-minimum", transition_minimum);
+  }
   record.add("version", "1");  // last, so that a text that was cut off is invalid
   return record.to_record();
 }
@@ -64,6 +83,7 @@ std::optional<BucketSettings> BucketSettings::decode(std::string_view text, cons
   if (*written_for != gfid) {
     settings.policy.reset();
     settings.default_retention.reset();
+    settings.lifecycle.reset();
   }
   if (settings.has_object_lock && settings.versioning != Versioning::enabled) return {};
   return settings;

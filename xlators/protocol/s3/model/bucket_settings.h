@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/gfid.h"
+#include "xlators/protocol/s3/lifecycle/rules.h"
 #include "xlators/protocol/s3/model/object_lock.h"
 #include "xlators/protocol/s3/policy/bucket_policy.h"
 
@@ -24,6 +25,10 @@ struct BucketSettings {
   /// It is not stored, but follows from the mark in the bucket's gfid.
   bool has_object_lock = false;
   std::optional<DefaultRetention> default_retention;
+  std::optional<Lifecycle> lifecycle;
+  std::int64_t lifecycle_since_s = 0;  ///< Since when the bucket has had rules.
+  /// The value of x-amz-transition-default-minimum-object-size, which is only returned to clients.
+  std::string transition_minimum;
 
   /// Returns the settings of a bucket for which none are stored.
   static BucketSettings initial(const Gfid& gfid);

@@ -118,7 +118,7 @@ Result<Void> copy_object(Exchange& exchange) {
       });
     }));
   }
-  add_upload_headers(exchange, object);
+  add_upload_headers(exchange, bucket, object);
   XmlWriter xml("CopyObjectResult");
   xml.text("LastModified", iso_date(object.metadata.mtime.sec));
   xml.text("ETag", in_quotes(object.metadata.etag));

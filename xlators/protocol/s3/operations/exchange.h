@@ -49,6 +49,8 @@ struct SharedState {
   RecentMarkers markers{gateway.lane()};
   OpenDataFiles data_files;
   ContentTypes content_types;
+  /// Starts a pass of the rules that a bucket has just got. Does not suspend.
+  std::function<void(const std::string& bucket)> request_lifecycle_pass;
 };
 
 /// An operation either sends a reply and succeeds, or returns the error that the client gets.

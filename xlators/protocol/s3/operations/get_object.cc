@@ -55,7 +55,7 @@ Result<Void> override_headers(Exchange& exchange) {
   return Void{};
 }
 
-void add_object_headers(Exchange& exchange, const Object& object) {
+void add_object_headers(Exchange& exchange, const Bucket& bucket, const Object& object) {
   Fields& headers = exchange.response.headers;
   headers.add("Accept-Ranges", "bytes");
   std::size_t missing = 0;
@@ -70,6 +70,9 @@ void add_object_headers(Exchange& exchange, const Object& object) {
     headers.add("Content-Type", exchange.shared.content_types.of(exchange.request.key));
   const Fields tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
   if (!tags.empty()) headers.add_number("x-amz-tagging-count", tags.size());
+  const Iatt& stat = object.node.stat;
+  if (object.is_current)
+    add_expiration_header(exchange, bucket, stat.size, tags, std::max(stat.mtime, stat.ctime));
 }
 
 Result<Void> send_data(Exchange& exchange, const Files& files, const OpenObject& object, int status,
@@ -111,7 +114,7 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
     return response.send_empty(304);
   }
   TRY(const std::optional<ByteRange> selected, select_bytes(exchange, metadata));
-  add_object_headers(exchange, object);
+  add_object_headers(exchange, bucket, object);
   add_lock_headers(exchange, bucket, object);
   TRY_VOID(override_headers(exchange));
   if (!selected && lowercase(request.headers.get("x-amz-checksum-mode")) == "enabled")

@@ -118,6 +118,7 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
     exchange.response.headers.add("x-amz-checksum-algorithm", upload.checksum_kind->name);
     exchange.response.headers.add("x-amz-checksum-type", checksum_type_of(upload));
   }
+  add_abort_headers(exchange, bucket, upload);
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.text("Bucket", bucket.name());
   xml.text("Key", key.text());
@@ -154,7 +155,7 @@ Result<Void> complete_multipart_upload(Exchange& exchange) {
     TRY(stored, complete_upload(bucket, exchange.budget(), completion));
     return Void{};
   }));
-  add_upload_headers(exchange, stored);
+  add_upload_headers(exchange, bucket, stored);
   const ObjectMetadata& object = stored.metadata;
   XmlWriter xml("CompleteMultipartUploadResult");
   xml.text("Location", exchange.location_of(completion.key));
@@ -190,6 +191,7 @@ Result<Void> list_parts(Exchange& exchange) {
   TRY_VOID(Upload::with(bucket, request.query.get("uploadId"), request.key,
                         [&](const Upload& upload) -> Result<Void> {
                           describe_upload(exchange, xml, upload.description());
+                          add_abort_headers(exchange, bucket, upload.description());
                           TRY(parts, upload.read_parts());
                           return Void{};
                         }));

@@ -40,6 +40,17 @@ Result<Void> put_legal_hold(Exchange& exchange);
 /// Adds as much of the object's lock to the reply as the caller may see. Does not suspend.
 void add_lock_headers(const Exchange& exchange, const Bucket& bucket, const Object& object);
 
+// lifecycle.cc
+Result<Void> get_bucket_lifecycle(Exchange& exchange);
+Result<Void> put_bucket_lifecycle(Exchange& exchange);
+Result<Void> delete_bucket_lifecycle(Exchange& exchange);
+/// These two tell the client when a rule will remove the current version of the request's key, or
+/// an upload. They do not suspend.
+void add_expiration_header(const Exchange& exchange, const Bucket& bucket, std::uint64_t size,
+                           const Fields& tags, FileTime changed);
+void add_abort_headers(const Exchange& exchange, const Bucket& bucket,
+                       const UploadDescription& upload);
+
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);
 Result<Void> put_tagging(Exchange& exchange);

@@ -97,7 +97,7 @@ Result<Void> put_object(Exchange& exchange) {
   TRY_VOID(store_object(bucket, key, object, [&](const BlockWriter& write) {
     return exchange.receive(*body, write, checksum_kind);
   }));
-  add_upload_headers(exchange, object);
+  add_upload_headers(exchange, bucket, object);
   exchange.response.headers.add("ETag", in_quotes(object.metadata.etag));
   exchange.add_checksum_headers(object.metadata.checksum, true);
   return exchange.response.send_empty(200);
@@ -137,7 +137,7 @@ Result<Void> post_object(Exchange& exchange) {
     return digests;
   };
   TRY_VOID(store_object(bucket, key, object, receive_file));
-  add_upload_headers(exchange, object);
+  add_upload_headers(exchange, bucket, object);
   return answer_form(exchange, fields, object.metadata);
 }
 

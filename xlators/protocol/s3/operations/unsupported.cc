@@ -40,7 +40,7 @@ constexpr Subresource subresources[] = {
     {"intelligent-tiering", "storage classes"},
     {"inventory", "inventories"},
     {"legal-hold"},
-    {"lifecycle", "lifecycle rules", "NoSuchLifecycleConfiguration", "LifecycleConfiguration"},
+    {"lifecycle"},
     {"list-type"},
     {"location"},
     {"logging", "access logs"},

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/operations/upload_steps.h"
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/operations/permissions.h"
 
 namespace ashlar::s3 {
@@ -35,7 +36,9 @@ Result<Void> check_lockable(const Key& key) {
                 "A key that ends with a slash is a directory, and cannot be locked.");
 }
 
-void add_upload_headers(const Exchange& exchange, const NewObject& object) {
+void add_upload_headers(const Exchange& exchange, const Bucket& bucket, const NewObject& object) {
+  add_expiration_header(exchange, bucket, object.metadata.size, object.tags,
+                        bucket.files().lane().wall_time());
   exchange.add_version_header(object.version_id);
 }
 

@@ -17,6 +17,6 @@ Result<Void> check_has_object_lock(const Bucket& bucket);
 Result<Void> check_lockable(const Key& key);
 
 /// Adds the headers that tell the client what has become of its upload.
-void add_upload_headers(const Exchange& exchange, const NewObject& object);
+void add_upload_headers(const Exchange& exchange, const Bucket& bucket, const NewObject& object);
 
 }  // namespace ashlar::s3

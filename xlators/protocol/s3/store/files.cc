@@ -49,6 +49,12 @@ Files Files::privileged() const {
   return files;
 }
 
+Files Files::in_background() const {
+  Files files = *this;
+  files.call_.priority = Priority::least;
+  return files;
+}
+
 Dict Files::with_new_gfid(const InodePtr& parent, Dict xdata) const {
   if (xdata.contains(keys::gfid_req)) return xdata;
   const Gfid gfid = gfids_->next(lane());
@@ -189,13 +195,14 @@ Result<Void> Files::read_directory(const InodePtr& directory, const ReadOptions&
 
 Result<Void> Files::with_lock(const InodePtr& directory, std::string_view name,
                               const std::function<Result<Void>(const Files&)>& work,
-                              const Dict& xdata) const {
+                              const Dict& xdata, EntrylkCmd command) const {
   Files owner = *this;
   owner.call_.lk_owner = LkOwner::from_number(lane().random() | 1);
   owner.call_.locks_since = never;
   Entrylk op{.loc = Loc::of(directory),
              .volume = lock_domain,
              .basename = std::string(name),
+             .cmd = command,
              .xdata = xdata};
   const Result<XdataReply> granted = owner.send(op);
   Files locked = *this;

@@ -53,6 +53,8 @@ class Files : public FileClient {
   /// applies to it, but neither do features.read-only and WORM, so it may only continue a change
   /// that the bricks have permitted to an ordinary caller.
   Files privileged() const;
+  /// Returns the same view with the lowest priority on the bricks.
+  Files in_background() const;
   DirectoryState& state_of(const InodePtr& directory) const {
     return directory->slots().get_or_make<DirectoryState>(gateway_->index());
   }
@@ -111,10 +113,11 @@ class Files : public FileClient {
 
   /// Runs `work` under an entry lock that excludes all gateways, but no other client. Fops that are
   /// sent through its argument fail if the lock has been lost with a connection.
-  /// xdata  of the ENTRYLK
+  /// xdata    of the ENTRYLK
+  /// command  with lock_nb, it fails with EAGAIN instead of waiting
   Result<Void> with_lock(const InodePtr& directory, std::string_view name,
                          const std::function<Result<Void>(const Files& locked)>& work,
-                         const Dict& xdata = {}) const;
+                         const Dict& xdata = {}, EntrylkCmd command = EntrylkCmd::lock) const;
 
  private:
   /// Keeps a gfid that the caller has chosen. In a bucket with object lock, the gfid is marked.
