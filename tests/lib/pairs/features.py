@@ -11,7 +11,7 @@ import subprocess
 from pathlib import Path
 
 from lib import (bitrot, classes, file_handles, georep, locations, provisioner, quota, recycle, restarts, s3,
-                 snapshots, trees, volume_check)
+                 s3_locks, s3_policies, s3_rules, s3_versions, snapshots, trees, volume_check)
 from lib.clones import clone, clone_with_shared_extents
 from lib.console import Console
 from lib.credentials import authorize, install, refusal
@@ -285,6 +285,80 @@ class S3Gateway(Feature):
         assert (site.writer / "objects/before/the event").read_bytes() == data
 
 
+class S3Bucket(Feature):
+    """A feature of the gateway, which uses a bucket and a key of its own."""
+
+    needs = ("s3",)
+
+    def create_bucket(self, site, name, headers=None):
+        self.gateway, self.bucket = s3.Gateway(site.volume), f"/{name}"
+        self.client = self.gateway.client(self.gateway.add_key(name, workload.ANNA, "create-buckets"))
+        self.client.put(self.bucket, headers=headers)
+
+
+class S3Policies(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "policies")
+        self.guest = self.gateway.client(self.gateway.add_key("guest", 4000))
+        allowed = s3_policies.statement("Allow", "guest", "PutObject GetObject", "policies/open/*")
+        s3_policies.set_policy(self.client, self.bucket, allowed)
+        self.guest.put("/policies/open/before", b"before")
+
+    def check(self, site):
+        assert self.guest.get("/policies/open/before") == b"before"
+        self.guest.put("/policies/open/after", b"after")
+        self.guest.expect(403, "PUT", "/policies/closed", b"after")
+        self.guest.expect(403, "DELETE", "/policies/open/before")
+
+
+class S3Versions(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "versions")
+        s3_versions.set_versioning(self.client, self.bucket)
+        self.contents = [os.urandom(5 * workload.MIB), b"second"]
+        self.ids = [s3_versions.put_version(self.client, "/versions/a/key", data) for data in self.contents]
+        self.marker = s3_versions.delete_version(self.client, "/versions/a/key")
+
+    def check(self, site):
+        listed = s3_versions.versions(self.client, self.bucket)
+        assert [version.id for version in listed] == [self.marker, *reversed(self.ids)]
+        assert [s3_versions.get_version(self.client, "/versions/a/key", name) for name in self.ids] == self.contents
+        assert s3_versions.delete_versions(self.client, self.bucket, listed[:2]) == []
+        assert (site.writer / "versions/a/key").read_bytes() == self.contents[0]
+
+
+class S3ObjectLock(S3Bucket):
+    provides = ("s3-object-lock",)
+
+    def prove(self, site):
+        self.create_bucket(site, "locked", s3_locks.WITH_LOCK)
+        self.data = os.urandom(5 * workload.MIB)
+        self.old = s3_versions.put_version(self.client, "/locked/key", self.data, headers=s3_locks.locked())
+        self.client.put("/locked/key", b"newer")
+
+    def check(self, site):
+        s3_versions.delete_version(self.client, "/locked/key", self.old, expected=403)
+        assert s3_versions.get_version(self.client, "/locked/key", self.old) == self.data
+        with contextlib.suppress(OSError):
+            (site.writer / "locked/key").unlink()
+        assert self.client.get("/locked/key") == b"newer"
+
+
+class S3Lifecycle(S3Bucket):
+    def prove(self, site):
+        self.create_bucket(site, "rules")
+        for key in ("early/key", "late/key", "stays"):
+            self.client.put(f"/rules/{key}", b"data")
+        self._expire("early/", ["late/key", "stays"])
+
+    def check(self, site):
+        self._expire("late/", ["stays"])
+
+    def _expire(self, prefix, rest):
+        s3_rules.set_rules(self.client, self.bucket, s3_rules.rule(f"<Prefix>{prefix}</Prefix>", s3_rules.PAST))
+        wait_for("the rule to act", lambda: list(self.client.listing(self.bucket)) == rest, timeout_s=60)
+
+
 class Provisioner(Feature):
     needs = ("quota",)
 
@@ -519,6 +593,10 @@ FEATURES = {
     "read-delegations": ReadDelegations,
     "write-delegations": WriteDelegations,
     "s3": S3Gateway,
+    "s3-policies": S3Policies,
+    "s3-versions": S3Versions,
+    "s3-object-lock": S3ObjectLock,
+    "s3-lifecycle": S3Lifecycle,
     "provisioner": Provisioner,
     "relay": RelayedWrites,
     "restart": ClientRestart,

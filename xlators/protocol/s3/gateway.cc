@@ -10,6 +10,8 @@
 #include "core/files.h"
 #include "core/units.h"
 #include "core/xlator.h"
+#include "protocol/s3/bucket_settings.h"
+#include "xlators/protocol/s3/lifecycle/scheduler.h"
 #include "xlators/protocol/s3/server.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -20,7 +22,9 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false, encrypted = false;
+    bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false,
+         striped = false;
+    std::int64_t lifecycle_day_s = 0;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -36,7 +40,15 @@ class Gateway final : public Xlator {
         key(access_keys_option, &Options::access_keys,
             "The access keys with their secrets and identities"),
         key("worm", &Options::worm, "The volume has features.worm, so uploads are refused"),
+        key("worm-file-level", &Options::worm_file_level,
+            "The volume has features.worm-file-level, so versioning cannot be enabled"),
         key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
+        key("striped", &Options::striped, "The volume is striped, so it has no object lock"),
+        key("older-nodes", &Options::older_nodes,
+            "Some nodes would ignore the settings of buckets, so none can be stored"),
+        key("lifecycle-day", &Options::lifecycle_day_s,
+            "For tests: the seconds that lifecycle rules take for a day; 0: real days")
+            .range(0, 86400),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -57,13 +69,21 @@ class Gateway final : public Xlator {
     shared_.content_types =
         offload([] { return ContentTypes(read_file("/etc/mime.types").value_or("")); });
     server_.set_tls(credentials_of(options_));
+    shared_.request_lifecycle_pass = [this](const std::string& bucket) {
+      lifecycle_.request_pass(bucket);
+    };
+    lifecycle_.set_day({options_.lifecycle_day_s});
+    lifecycle_.start();
     server_.start();
     server_.listen(options_.endpoint());
     nursery_.spawn([this] { maintain(); });
     return Void{};
   }
 
-  void fini() override { server_.stop(); }
+  void fini() override {
+    lifecycle_.stop();
+    server_.stop();
+  }
 
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(Options options, load_options<Options>(map, name()));
@@ -72,6 +92,7 @@ class Gateway final : public Xlator {
       server_.set_tls(credentials_of(options));
     if (describe(options.endpoint()) != describe(options_.endpoint()))
       server_.listen(options.endpoint());
+    lifecycle_.set_day({options.lifecycle_day_s});
     options_ = std::move(options);
     return Void{};
   }
@@ -85,7 +106,11 @@ class Gateway final : public Xlator {
   using Xlator::fop;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override {
     if (op.op != status_ipc) return next(call, op);
-    return Ipc::Reply{.xdata = server_.status().encode()};
+    GatewayStatus status = server_.status();
+    lifecycle_.add_to(status);
+    Ipc::Reply reply{.xdata = status.encode()};
+    reply.xdata.set_int(DictKey(bucket_settings::status_key), 1);
+    return reply;
   }
 
   void dump(StateDump& out) const override {
@@ -107,7 +132,10 @@ class Gateway final : public Xlator {
   static Result<std::shared_ptr<const Settings>> settings_of(const Options& options) {
     Settings settings{.domain = lowercase(options.domain)};
     settings.is_worm = options.worm;
+    settings.has_file_level_worm = options.worm_file_level;
     settings.is_encrypted = options.encrypted;
+    settings.is_striped = options.striped;
+    settings.has_older_nodes = options.older_nodes;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))
       settings.public_buckets.emplace_back(bucket);
@@ -141,6 +169,7 @@ class Gateway final : public Xlator {
   Options options_;
   SharedState shared_{*this, log_};
   Server server_{shared_};
+  LifecycleScheduler lifecycle_{shared_};
 };
 
 }  // namespace ashlar::s3

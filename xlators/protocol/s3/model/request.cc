@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -78,13 +79,14 @@ Result<CopySource> CopySource::parse(std::string_view header) {
     return refuse(codes::invalid_argument,
                   "x-amz-copy-source must have the form BUCKET/KEY, and be percent-encoded.");
   TRY_VOID(check_version_id(query->find("versionId")));
-  return CopySource{.bucket = std::string(bucket), .key = std::string(key)};
+  CopySource source{.bucket = std::string(bucket), .key = std::string(key)};
+  if (const auto id = query->find("versionId")) source.version_id = *id;
+  return source;
 }
 
 Result<Void> check_version_id(std::optional<std::string_view> id) {
-  if (!id || *id == "null") return Void{};
-  return refuse(codes::invalid_argument,
-                "This gateway does not support versioning, so the only version ID is null.");
+  if (!id || *id == null_id || is_digest_id(*id)) return Void{};
+  return refuse(codes::invalid_argument, "A version ID is null, or has 32 hexadecimal digits.");
 }
 
 }  // namespace ashlar::s3

@@ -26,12 +26,13 @@ struct Request {
 /// The object that x-amz-copy-source names.
 struct CopySource {
   std::string bucket, key;
+  std::optional<std::string> version_id;
 
   /// errors  InvalidArgument
   static Result<CopySource> parse(std::string_view header);
 };
 
-/// Every object has one version, whose ID is "null". errors  InvalidArgument: another ID
+/// errors  InvalidArgument: no version can have this ID
 Result<Void> check_version_id(std::optional<std::string_view> id);
 
 }  // namespace ashlar::s3

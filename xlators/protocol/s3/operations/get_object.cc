@@ -7,6 +7,7 @@
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/versions/lookup.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -54,7 +55,7 @@ Result<Void> override_headers(Exchange& exchange) {
   return Void{};
 }
 
-void add_object_headers(Exchange& exchange, const Object& object) {
+void add_object_headers(Exchange& exchange, const Bucket& bucket, const Object& object) {
   Fields& headers = exchange.response.headers;
   headers.add("Accept-Ranges", "bytes");
   std::size_t missing = 0;
@@ -69,12 +70,15 @@ void add_object_headers(Exchange& exchange, const Object& object) {
     headers.add("Content-Type", exchange.shared.content_types.of(exchange.request.key));
   const Fields tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
   if (!tags.empty()) headers.add_number("x-amz-tagging-count", tags.size());
+  const Iatt& stat = object.node.stat;
+  if (object.is_current)
+    add_expiration_header(exchange, bucket, stat.size, tags, std::max(stat.mtime, stat.ctime));
 }
 
-Result<Void> send_data(Exchange& exchange, const OpenObject& object, int status, ByteRange range) {
+Result<Void> send_data(Exchange& exchange, const Files& files, const OpenObject& object, int status,
+                       ByteRange range) {
   Response& response = exchange.response;
   const MemoryBudget budget = exchange.budget();
-  const Files files = exchange.files();
   // The head waits for the first block, so that a failure to read can still be reported.
   TRY(Block block, read_block(budget, files, object.fd, range));
   if (range.bytes <= small_block_bytes) return response.begin_body(status, range.bytes, block.data);
@@ -95,11 +99,13 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
   const Request& request = exchange.request;
   Response& response = exchange.response;
   const bool wants_data = request.method == "GET";
-  TRY(const OpenObject object, bucket.open_object(request.key, wants_data));
+  TRY(const OpenObject object,
+      open_version(bucket, request.key, exchange.version_id(), wants_data));
   const ObjectMetadata& metadata = object.metadata;
   const ReadVerdict verdict = evaluate_read_conditions(request.headers, "", metadata);
   if (verdict == ReadVerdict::failed) return condition_failed();
   response.headers = {};
+  exchange.add_version_header(object.version_id);
   response.headers.add("ETag", in_quotes(metadata.etag));
   response.headers.add("Last-Modified", http_date(metadata.mtime.sec));
   if (verdict == ReadVerdict::not_modified) {
@@ -108,7 +114,8 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
     return response.send_empty(304);
   }
   TRY(const std::optional<ByteRange> selected, select_bytes(exchange, metadata));
-  add_object_headers(exchange, object);
+  add_object_headers(exchange, bucket, object);
+  add_lock_headers(exchange, bucket, object);
   TRY_VOID(override_headers(exchange));
   if (!selected && lowercase(request.headers.get("x-amz-checksum-mode")) == "enabled")
     exchange.add_checksum_headers(metadata.checksum, true);
@@ -119,7 +126,7 @@ Result<Void> answer_with_object(Exchange& exchange, const Bucket& bucket) {
         "Content-Range",
         fmt::format("bytes {}-{}/{}", range.offset, range.offset + range.bytes - 1, metadata.size));
   const int status = is_partial ? 206 : 200;
-  return wants_data ? send_data(exchange, object, status, range)
+  return wants_data ? send_data(exchange, bucket.files(), object, status, range)
                     : response.begin_body(status, range.bytes);
 }
 

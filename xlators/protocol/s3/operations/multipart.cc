@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/upload_steps.h"
 #include "xlators/protocol/s3/store/completion.h"
 #include "xlators/protocol/s3/store/new_object.h"
 #include "xlators/protocol/s3/text/dates.h"
@@ -102,10 +103,14 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
   TRY(const Key key, Key::parse(exchange.request.key));
   if (key.is_directory()) return directory_has_data();
   UploadDescription upload{.key = key.text(),
-                           .initiator_uid = exchange.authentication.key->uid,
+                           .initiator_uid = bucket.files().call().uid,
                            .initiated_s = exchange.now_s()};
   TRY(upload.headers, headers_to_store(headers));
-  TRY(upload.tags, tags_from_header(headers.get("x-amz-tagging")));
+  NewObject object;
+  TRY(object.tags, tags_from_header(headers.get("x-amz-tagging")));
+  TRY_VOID(admit_upload(exchange, bucket, key, headers, object));
+  upload.tags = object.tags;
+  upload.lock = object.lock;
   TRY_VOID(choose_checksum(headers, upload));
   TRY_VOID(check_destination(bucket, key, {}));
   TRY(const std::string id, Upload::create(bucket, key, upload));
@@ -113,6 +118,7 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
     exchange.response.headers.add("x-amz-checksum-algorithm", upload.checksum_kind->name);
     exchange.response.headers.add("x-amz-checksum-type", checksum_type_of(upload));
   }
+  add_abort_headers(exchange, bucket, upload);
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.text("Bucket", bucket.name());
   xml.text("Key", key.text());
@@ -144,11 +150,13 @@ Result<Void> complete_multipart_upload(Exchange& exchange) {
   // The copy of the parts can use the memory that the document has reserved.
   std::string().swap(exchange.document);
   exchange.document_memory = {};
-  ObjectMetadata object;
+  NewObject stored;
   TRY_VOID(exchange.response.keep_client_waiting([&]() -> Result<Void> {
-    TRY(object, complete_upload(bucket, exchange.budget(), completion));
+    TRY(stored, complete_upload(bucket, exchange.budget(), completion));
     return Void{};
   }));
+  add_upload_headers(exchange, bucket, stored);
+  const ObjectMetadata& object = stored.metadata;
   XmlWriter xml("CompleteMultipartUploadResult");
   xml.text("Location", exchange.location_of(completion.key));
   xml.text("Bucket", bucket.name());
@@ -183,6 +191,7 @@ Result<Void> list_parts(Exchange& exchange) {
   TRY_VOID(Upload::with(bucket, request.query.get("uploadId"), request.key,
                         [&](const Upload& upload) -> Result<Void> {
                           describe_upload(exchange, xml, upload.description());
+                          add_abort_headers(exchange, bucket, upload.description());
                           TRY(parts, upload.read_parts());
                           return Void{};
                         }));

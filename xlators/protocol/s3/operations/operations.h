@@ -13,13 +13,43 @@ Result<Void> delete_bucket(Exchange& exchange);
 
 // fixed_answers.cc
 Result<Void> get_bucket_location(Exchange& exchange);
-Result<Void> get_bucket_versioning(Exchange& exchange);
 Result<Void> get_acl(Exchange& exchange);
 Result<Void> put_acl(Exchange& exchange);
 Result<Void> get_configuration(Exchange& exchange);
 Result<Void> delete_configuration(Exchange& exchange);
 /// For load balancers. It needs no signature.
 Result<Void> report_health(Exchange& exchange);
+
+// policies.cc
+Result<Void> get_bucket_policy(Exchange& exchange);
+Result<Void> get_bucket_policy_status(Exchange& exchange);
+Result<Void> put_bucket_policy(Exchange& exchange);
+Result<Void> delete_bucket_policy(Exchange& exchange);
+
+// versioning.cc
+Result<Void> get_bucket_versioning(Exchange& exchange);
+Result<Void> put_bucket_versioning(Exchange& exchange);
+
+// locks.cc
+Result<Void> get_lock_configuration(Exchange& exchange);
+Result<Void> put_lock_configuration(Exchange& exchange);
+Result<Void> get_retention(Exchange& exchange);
+Result<Void> put_retention(Exchange& exchange);
+Result<Void> get_legal_hold(Exchange& exchange);
+Result<Void> put_legal_hold(Exchange& exchange);
+/// Adds as much of the object's lock to the reply as the caller may see. Does not suspend.
+void add_lock_headers(const Exchange& exchange, const Bucket& bucket, const Object& object);
+
+// lifecycle.cc
+Result<Void> get_bucket_lifecycle(Exchange& exchange);
+Result<Void> put_bucket_lifecycle(Exchange& exchange);
+Result<Void> delete_bucket_lifecycle(Exchange& exchange);
+/// These two tell the client when a rule will remove the current version of the request's key, or
+/// an upload. They do not suspend.
+void add_expiration_header(const Exchange& exchange, const Bucket& bucket, std::uint64_t size,
+                           const Fields& tags, FileTime changed);
+void add_abort_headers(const Exchange& exchange, const Bucket& bucket,
+                       const UploadDescription& upload);
 
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);
@@ -42,6 +72,9 @@ Result<Void> list_multipart_uploads(Exchange& exchange);
 
 // get_object.cc, for GET and HEAD
 Result<Void> get_object(Exchange& exchange);
+
+// object_attributes.cc
+Result<Void> get_object_attributes(Exchange& exchange);
 
 // put_object.cc
 Result<Void> put_object(Exchange& exchange);

@@ -1,13 +1,14 @@
 // Resolves keys, and keeps implicit directories in step with the objects in them.
 #include "xlators/protocol/s3/store/bucket.h"
 
-#include <fcntl.h>
 #include <fmt/core.h>
 
 #include "core/name_text.h"
+#include "protocol/recycle.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"
+#include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {
@@ -51,6 +52,11 @@ Result<std::optional<ObjectMetadata>> directory_object(const Files& files, const
                         .etag = to_hex(digest_of(Algorithm::md5, ""))};
 }
 
+std::unexpected<Error> key_is_directory() {
+  return refuse(codes::existing_object_is_directory,
+                "The key names a directory. Delete the objects below it, or choose another key.");
+}
+
 std::vector<std::string> full_path(const Key& key) {
   std::vector<std::string> path = key.parents();
   path.push_back(key.name());
@@ -60,9 +66,23 @@ std::vector<std::string> full_path(const Key& key) {
 Result<Bucket> Bucket::find(const Files& files, std::string_view name,
                             std::initializer_list<KeyName> xattrs) {
   if (!is_bucket_name(name)) return bucket_not_found();
-  TRY(std::optional<Node> node, files.find(files.inodes().root(), name, xattrs));
+  std::vector<KeyName> wanted(xattrs);
+  wanted.push_back(xattrs::configured);
+  TRY(std::optional<Node> node, files.find(files.inodes().root(), name, wanted));
   if (!node || !node->stat.is_dir()) return bucket_not_found();
   return Bucket(files, std::string(name), *std::move(node));
+}
+
+Bucket Bucket::seen_by(Files files) const {
+  Bucket other = *this;
+  other.files_ = std::move(files);
+  return other;
+}
+
+Bucket Bucket::with_settings(std::shared_ptr<const BucketSettings> settings) const {
+  Bucket other = *this;
+  other.settings_ = std::move(settings);
+  return other;
 }
 
 Result<Void> Bucket::check_owner() const {
@@ -70,10 +90,20 @@ Result<Void> Bucket::check_owner() const {
   return refuse(codes::access_denied, "Only the bucket's owner may do this.");
 }
 
+ObjectLock Bucket::lock_of(const Object& object) const {
+  if (!settings_->has_object_lock) return {};
+  return ObjectLock::from_xattr(object.node.xattrs.get_bytes(xattrs::lock));
+}
+
 Result<Void> Bucket::check_exists() const {
-  TRY(const Bucket current, find(files_, name_));
-  if (current.node_.inode != node_.inode) return bucket_not_found();
+  TRY_VOID(find_again());
   return Void{};
+}
+
+Result<Bucket> Bucket::find_again() const {
+  TRY(Bucket current, find(files_, name_));
+  if (current.node_.inode != node_.inode) return bucket_not_found();
+  return current;
 }
 
 Result<std::optional<Node>> Bucket::find_directory(Path path) const {
@@ -86,13 +116,18 @@ Result<std::optional<Node>> Bucket::find_directory(Path path) const {
 }
 
 Result<std::optional<Object>> Bucket::object_in(const InodePtr& directory, const Key& key) const {
-  TRY(std::optional<Node> node,
-      files_.find(directory, key.name(), {xattrs::metadata, xattrs::tags, xattrs::implicit}));
+  std::vector<KeyName> wanted{xattrs::metadata, xattrs::tags, xattrs::implicit};
+  if (settings_->has_object_lock) wanted.push_back(xattrs::lock);
+  TRY(std::optional<Node> node, files_.find(directory, key.name(), wanted));
   if (!node || node->stat.is_dir() != key.is_directory()) return std::nullopt;
   TRY(std::optional<ObjectMetadata> metadata,
       key.is_directory() ? directory_object(files_, *node) : metadata_of(*node));
   if (!metadata) return std::nullopt;
-  return Object{*std::move(node), *std::move(metadata)};
+  Object object{*std::move(node), *std::move(metadata)};
+  if (settings_->has_versions())
+    object.version_id =
+        current_version_id(object.node.stat, object.node.xattrs.get_bytes(xattrs::metadata));
+  return object;
 }
 
 Result<Object> Bucket::find_object(std::string_view text) const {
@@ -103,19 +138,6 @@ Result<Object> Bucket::find_object(std::string_view text) const {
   TRY(std::optional<Object> object, object_in(directory->inode, *key));
   if (!object) return key_not_found();
   return *std::move(object);
-}
-
-Result<OpenObject> Bucket::open_object(std::string_view key, bool wants_data) const {
-  for (int restarts = 0;; ++restarts) {
-    TRY(Object object, find_object(key));
-    Result<FdPtr> fd = FdPtr();
-    if (wants_data && !object.node.stat.is_dir())
-      fd = files_.open(object.node.inode, O_RDONLY);
-    else if (const Result<Void> readable = files_.check_readable(object.node.inode); !readable)
-      fd = std::unexpected(readable.error());
-    if (fd) return OpenObject{std::move(object), *std::move(fd)};
-    if (!is_gone(fd.error()) || restarts == restarts_max) return std::unexpected(fd.error());
-  }
 }
 
 Result<Node> Bucket::ensure_directory(const InodePtr& parent, std::string_view name) const {
@@ -174,6 +196,12 @@ Result<Void> Bucket::remove_directory(const InodePtr& parent, std::string_view n
   return outcome;
 }
 
+Result<Void> Bucket::remove_own_directory(const InodePtr& parent, std::string_view name) const {
+  Dict xdata;
+  xdata.set_int(recycle::bypass_key, 1);
+  return remove_directory(parent, name, xdata);
+}
+
 Result<Void> Bucket::try_prune(Path path) const {
   std::vector<Node> chain{node_};
   for (const std::string& name : path) {
@@ -189,7 +217,10 @@ Result<Void> Bucket::try_prune(Path path) const {
     // An rmdir that fails costs distribute far more than this listing.
     TRY(const auto is_empty, unless_gone(is_empty_directory(files_, directory.inode)));
     if (!is_empty.value_or(true)) break;
-    TRY_VOID(remove_directory(chain[depth - 1].inode, path[depth - 1]));
+    const InodePtr& parent = chain[depth - 1].inode;
+    const bool bypasses_bin = path.front() == own_directory_name || settings_->has_object_lock;
+    TRY_VOID(bypasses_bin ? remove_own_directory(parent, path[depth - 1])
+                          : remove_directory(parent, path[depth - 1]));
   }
   return Void{};
 }

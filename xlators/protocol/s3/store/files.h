@@ -3,9 +3,12 @@
 
 #include <functional>
 #include <initializer_list>
+#include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
+#include "core/sync.h"
 #include "protocol/fops/file_client.h"
 #include "protocol/names/gfid_sequence.h"
 
@@ -16,6 +19,18 @@ struct Node {
   InodePtr inode;
   Iatt stat;
   Dict xattrs;  ///< Has the xattrs that were asked for, if they exist.
+};
+
+struct BucketSettings;
+
+/// What a gateway remembers about a directory while its inode is cached.
+struct DirectoryState final : Slot {
+  bool is_path_durable = false;
+  /// Of a bucket: the content of the file `settings_file`, which is never changed in place.
+  std::shared_ptr<const BucketSettings> settings;
+  Gfid settings_file;
+  /// Of the volume's root: limits the long histories that are in memory at a time.
+  Semaphore long_histories{2};
 };
 
 /// Every function that returns a Result suspends. None follows a symbolic link.
@@ -34,10 +49,23 @@ class Files : public FileClient {
   Files housekeeping() const;
   /// Returns the caller's view without permission checks. New objects still belong to the caller.
   Files unchecked() const;
+  /// Returns the view of an internal caller with the same uid. No permission, quota or squashing
+  /// applies to it, but neither do features.read-only and WORM, so it may only continue a change
+  /// that the bricks have permitted to an ordinary caller.
+  Files privileged() const;
+  /// Returns the same view with the lowest priority on the bricks.
+  Files in_background() const;
+  DirectoryState& state_of(const InodePtr& directory) const {
+    return directory->slots().get_or_make<DirectoryState>(gateway_->index());
+  }
 
   /// Returns nothing if the name, or the directory itself, does not exist. Retries after ESTALE.
   Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
-                                   std::initializer_list<KeyName> xattrs = {}) const;
+                                   std::span<const KeyName> xattrs) const;
+  Result<std::optional<Node>> find(const InodePtr& directory, std::string_view name,
+                                   std::initializer_list<KeyName> xattrs = {}) const {
+    return find(directory, name, std::span(xattrs.begin(), xattrs.size()));
+  }
   /// errors  acces
   Result<Void> check_readable(const InodePtr& inode) const;
   /// Returns false also if the file is gone. mask  as for access(2)
@@ -48,8 +76,10 @@ class Files : public FileClient {
                               Dict xattrs = {}) const;
   /// Creates a file that does not exist yet.
   Result<FdPtr> create(const InodePtr& directory, std::string_view name, std::uint32_t mode) const;
+  /// Creates an empty file that does not exist yet, without opening it.
+  Result<Iatt> create_empty(const InodePtr& directory, std::string_view name) const;
   /// Removes a file of the gateway's own, bypassing the recycle bin. It need not exist.
-  Result<Void> remove_own(const InodePtr& directory, std::string_view name) const;
+  Result<Void> remove_own(const InodePtr& directory, std::string_view name, Dict xdata = {}) const;
 
   Result<FdPtr> open(const InodePtr& file, std::int32_t flags) const;
   /// Returns fewer bytes only at the end of the file.
@@ -83,11 +113,15 @@ class Files : public FileClient {
 
   /// Runs `work` under an entry lock that excludes all gateways, but no other client. Fops that are
   /// sent through its argument fail if the lock has been lost with a connection.
+  /// xdata    of the ENTRYLK
+  /// command  with lock_nb, it fails with EAGAIN instead of waiting
   Result<Void> with_lock(const InodePtr& directory, std::string_view name,
-                         const std::function<Result<Void>(const Files& locked)>& work) const;
+                         const std::function<Result<Void>(const Files& locked)>& work,
+                         const Dict& xdata = {}, EntrylkCmd command = EntrylkCmd::lock) const;
 
  private:
-  Dict with_new_gfid(Dict xdata) const;
+  /// Keeps a gfid that the caller has chosen. In a bucket with object lock, the gfid is marked.
+  Dict with_new_gfid(const InodePtr& parent, Dict xdata = {}) const;
 
   Xlator* gateway_;
   const Log* log_;
