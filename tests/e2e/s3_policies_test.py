@@ -111,3 +111,19 @@ def test_the_settings_are_hidden_and_have_no_effect_in_a_copy(box):
     owner.delete("/bucket")
     owner.put("/bucket")
     refused(owner, 404, "NoSuchBucketPolicy", "GET", "/bucket", query=POLICY)
+
+
+def test_renames_through_a_mount_do_not_switch_a_policy_off(box):
+    _, owner, bucket = gateway_and_mount(box)
+    owner.put("/bucket/a", b"data")
+    set_policy(owner, "/bucket", statement("Deny", "*", "DeleteObject", "bucket/*"))
+    bucket = bucket.rename(bucket.with_name("renamed"))
+    refused(owner, 403, "AccessDenied", "DELETE", "/renamed/a")
+    (bucket / ".ashlar-s3").rename(bucket / "tidied")
+    refused(owner, 409, "InvalidBucketState", "DELETE", "/renamed/a")
+    (bucket / "tidied").rename(bucket / ".ashlar-s3")
+    refused(owner, 403, "AccessDenied", "DELETE", "/renamed/a")
+    (bucket / ".ashlar-s3/config").unlink()
+    refused(owner, 409, "InvalidBucketState", "DELETE", "/renamed/a")
+    os.removexattr(bucket, "user.ashlar.s3.configured")
+    owner.delete("/renamed/a")

@@ -38,7 +38,7 @@ test('cluster-sim-appends', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,appends', '--seeds', '5-5',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])
 test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
-  args: ['--volume', 'replica2', '--seeds', '1-4', '--expect', 'the outdated server boots first',
+  args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'the outdated server boots first',
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])

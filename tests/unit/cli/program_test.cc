@@ -198,6 +198,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "[transport <tcp|rdma|tcp,rdma>] <NEW-BRICK>... [force]",
       "volume geo-replication <VOLNAME> accept <NAMES> [force]",
       "volume geo-replication <VOLNAME> promote [force]",
+      "volume heal <VOLNAME> force-lead <HOSTNAME:BRICKNAME>",
       "volume heal <VOLNAME> progress",
       "volume heal <VOLNAME> split-brain accept-fragments <FILE>",
       "volume provisioner <VOLNAME> {add <NAME> <DIRECTORY> | list | remove <NAME>}",
@@ -205,7 +206,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
       "volume s3 <VOLNAME> {enable [port <PORT>] | disable | status | key list | "
       "key remove <NAME> | key add <NAME> uid <UID> gid <GID> [groups <GID,...>] "
-      "[create-buckets] [read-only]}",
+      "[create-buckets] [read-only] [import]}",
       "volume salvage <VOLNAME> {list [<TEXT>] | restore <GFID> | purge [<GFID>]}",
       "volume set {help|help-xml}",
       "volume spare <VOLNAME> {add <NEW-BRICK> [force] | remove <BRICK> | list}"};

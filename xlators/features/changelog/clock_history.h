@@ -17,6 +17,7 @@
 #include "core/files.h"
 #include "core/log.h"
 #include "core/sync.h"
+#include "protocol/journal/clock_key.h"
 
 namespace ashlar::journal {
 
@@ -68,7 +69,7 @@ class ClockHistory {
   }
 
  private:
-  static constexpr const char* xattr = "trusted.ashlar.journal-clock";
+  static constexpr const char* xattr = clock_xattr;
   /// The margin of a scan covers this.
   static constexpr std::int64_t step_max_s = 10;
 

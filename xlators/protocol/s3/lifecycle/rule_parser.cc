@@ -80,6 +80,7 @@ Result<RuleFilter> read_filter(const XmlElement& rule) {
   TRY_VOID(add_conditions(*element, filter));
   if (const XmlElement* all = element->child("And")) {
     TRY_VOID(all->check_children(values, {}, {"Tag"}));
+    if (all->children.empty()) return refuse(codes::malformed_xml, "And needs a condition.");
     TRY_VOID(add_conditions(*all, filter));
   }
   return filter;

@@ -15,6 +15,10 @@ bool read_setting(const Field& field, BucketSettings& settings) {
     if (policy) settings.policy = std::move(*policy);
     return policy.has_value();
   }
+  if (field.name == "policy-bucket") {
+    if (settings.policy) settings.policy->bucket_name = field.value;
+    return settings.policy.has_value();
+  }
   if (field.name == "versioning") {
     settings.versioning = parse_versioning(field.value).value_or(Versioning::never);
     return settings.has_versions();
@@ -61,7 +65,10 @@ BucketSettings BucketSettings::initial(const Gfid& gfid) {
 std::string BucketSettings::encode(const Gfid& gfid) const {
   Fields record;
   record.add("bucket", gfid.text());
-  if (policy) record.add("policy", policy->text);
+  if (policy) {
+    record.add("policy", policy->text);
+    record.add("policy-bucket", policy->bucket_name);
+  }
   if (has_versions()) record.add("versioning", status_text(versioning));
   if (default_retention) record.add("object-lock", DefaultRetention::to_xml(default_retention));
   if (lifecycle) {

@@ -56,6 +56,7 @@ Result<Void> put_bucket_policy(Exchange& exchange) {
   TRY_VOID(check_key_names(exchange.shared, policy));
   TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {
     settings.policy = policy;
+    settings.policy->bucket_name = bucket.name();
     return Void{};
   }));
   return exchange.response.send_empty(204);

@@ -45,7 +45,8 @@ bool concerns(const BucketPolicy::Statement& statement, const PolicyRequest& req
 }  // namespace
 
 BucketPolicy::Verdict BucketPolicy::decide(const PolicyRequest& request) const {
-  const std::string resource = fmt::format("{}{}{}{}", resource_prefix, request.bucket,
+  const std::string_view name = bucket_name.empty() ? request.bucket : bucket_name;
+  const std::string resource = fmt::format("{}{}{}{}", resource_prefix, name,
                                            request.object.empty() ? "" : "/", request.object);
   Verdict verdict = Verdict::none;
   for (const Statement& statement : statements) {

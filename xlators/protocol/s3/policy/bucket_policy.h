@@ -48,6 +48,8 @@ struct BucketPolicy {
 
   std::string text;  ///< As it was sent.
   std::vector<Statement> statements;
+  /// The name that the resources refer to. It stays if the bucket is renamed through a mount.
+  std::string bucket_name;
 
   /// bucket  the name that each resource must be able to match. It is missing for a stored policy,
   ///         whose bucket may have been renamed through a mount.

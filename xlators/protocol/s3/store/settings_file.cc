@@ -39,6 +39,32 @@ std::unexpected<Error> settings_damaged(const Bucket& bucket) {
                             bucket.name(), own_directory_name, settings_file_name));
 }
 
+/// The xattr has the bucket's gfid only while the file must exist, and otherwise "1". It thus means
+/// nothing in a copy of the bucket.
+bool must_have_file(const Bucket& bucket) {
+  return bucket.node().xattrs.get_bytes(xattrs::configured) == bucket.node().stat.gfid.text();
+}
+
+Result<Void> mark_bucket(const Files& files, const Bucket& bucket, bool has_file) {
+  const Node& node = bucket.node();
+  TRY_VOID(
+      files.replace_xattr(node.inode, xattrs::configured, has_file ? node.stat.gfid.text() : "1"));
+  return files.sync(node.inode);
+}
+
+/// Anybody who may write to the bucket's directory can rename the gateway's own directory. That
+/// must not switch versioning and the policy off.
+Result<StoredSettings> settings_without_file(const Bucket& bucket) {
+  if (!must_have_file(bucket)) return initial_settings(bucket);
+  TRY(const Bucket present, bucket.find_again());  // DeleteBucket may have begun since the lookup
+  if (!must_have_file(present)) return initial_settings(bucket);
+  return refuse(codes::invalid_bucket_state,
+                fmt::format("The bucket's settings in /{}/{}/{} are missing. Restore them through "
+                            "a mount. To go on without them, remove the xattr {} from /{}.",
+                            bucket.name(), own_directory_name, settings_file_name,
+                            xattrs::configured.text, bucket.name()));
+}
+
 Result<std::shared_ptr<const BucketSettings>> read_settings_file(const Bucket& bucket,
                                                                  const Node& file) {
   constexpr std::size_t file_bytes_max = 16 << 20, read_bytes = 1 << 20;
@@ -59,11 +85,11 @@ Result<std::shared_ptr<const BucketSettings>> read_settings_file(const Bucket& b
 Result<StoredSettings> read_stored_once(const Bucket& bucket) {
   const Files own = bucket.files().housekeeping();
   TRY(const std::optional<Node> directory, own.find(bucket.node().inode, own_directory_name));
-  if (!directory) return initial_settings(bucket);
+  if (!directory) return settings_without_file(bucket);
   // After a recursive chown, a bucket must not silently lose its settings.
   if (!is_own_directory(*directory)) return name_is_taken(bucket);
   TRY(const std::optional<Node> file, own.find(directory->inode, settings_file_name));
-  if (!file) return initial_settings(bucket);
+  if (!file) return settings_without_file(bucket);
   DirectoryState& cached = own.state_of(bucket.node().inode);
   if (cached.settings_file != file->stat.gfid) {
     TRY(cached.settings, read_settings_file(bucket, *file));
@@ -105,7 +131,7 @@ Result<Void> write_settings_file(const Bucket& bucket, const BucketSettings& set
   Result<Void> outcome = write();
   const Shield shield;
   if (!outcome) (void)own.remove_own(directory.inode, name);  // otherwise DeleteBucket removes it
-  return outcome;
+  return outcome && replaced.is_null() ? mark_bucket(own, bucket, true) : outcome;
 }
 
 }  // namespace
@@ -149,9 +175,7 @@ Result<Void> change_settings(const Bucket& bucket,
     BucketSettings settings = *stored.settings;
     TRY_VOID(change(settings));
     // This step is the caller's own, so a read-only volume refuses it.
-    TRY_VOID(
-        bucket.files().unchecked().replace_xattr(bucket.node().inode, xattrs::configured, "1"));
-    TRY_VOID(bucket.files().sync(bucket.node().inode));
+    TRY_VOID(mark_bucket(bucket.files().unchecked(), bucket, !stored.file.is_null()));
     Result<Void> written = write_settings_file(bucket, settings, stored.file);
     if (is_gone(written)) TRY_VOID(bucket.check_exists());
     if (written || !replace_condition::is_refusal(written.error())) return written;
@@ -164,6 +188,7 @@ Result<Void> without_settings(const Bucket& bucket,
   const Bucket own = bucket.housekeeping();
   TRY(const StoredSettings stored, read_stored(bucket));
   const auto remove_all = [&]() -> Result<Void> {
+    if (!stored.file.is_null()) TRY_VOID(mark_bucket(own.files().privileged(), bucket, false));
     TRY(const std::optional<Node> directory,
         own.files().find(bucket.node().inode, own_directory_name));
     if (directory) TRY_VOID(own.files().remove_own(directory->inode, settings_file_name));

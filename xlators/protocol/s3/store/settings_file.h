@@ -16,7 +16,7 @@ Result<Node> ensure_settings_directory(const Bucket& bucket);
 
 /// Returns the bucket, which the caller has just found, with its settings.
 /// cost    nothing for a bucket that has never had settings, and otherwise 2 lookups
-/// errors  InvalidBucketState, InternalError: the directory or the file is damaged
+/// errors  InvalidBucketState, InternalError: the directory or the file is damaged or missing
 Result<Bucket> load_settings(const Bucket& bucket);
 /// Looks the bucket up again, and returns it with its present settings.
 /// errors  NoSuchBucket · as load_settings

@@ -206,7 +206,8 @@ Result<Void> Upload::with(const Bucket& bucket, std::string_view id,
         if (!parsed) return upload_not_found();
         if (locked.call().uid != state.description->initiator_uid && !bucket.check_owner())
           return refuse(codes::access_denied,
-                        "Only its initiator and the bucket's owner may use an upload.");
+                        "Only its initiator and the bucket's owner may use an upload. If a policy "
+                        "has admitted the upload, it must also allow this action.");
         return work(Upload(bucket.seen_by(locked), directory, std::string(id), std::move(state.fd),
                            *std::move(parsed), *std::move(state.description)));
       });

@@ -44,12 +44,14 @@ class XmlTreeBuilder {
   static XmlTreeBuilder& of(void* self) { return *static_cast<XmlTreeBuilder*>(self); }
 
   static void on_start(void* self, const xmlChar* name, const xmlChar*, const xmlChar*, int,
-                       const xmlChar**, int, int, const xmlChar**) {
+                       const xmlChar**, int attribute_count, int, const xmlChar**) {
     XmlTreeBuilder& builder = of(self);
     if (builder.open_.size() > depth_max || ++builder.elements_ > elements_max)
       return builder.stop();
     XmlElement& element = builder.open_.back()->children.emplace_back();
     element.name = reinterpret_cast<const char*>(name);
+    // A prefix that was written as an attribute would be empty, and select the whole bucket.
+    if (element.name == "Prefix" && attribute_count > 0) return builder.stop();
     builder.open_.push_back(&element);
   }
   static void on_end(void* self, const xmlChar*, const xmlChar*, const xmlChar*) {

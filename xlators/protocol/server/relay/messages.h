@@ -6,7 +6,6 @@
 #include <cstdint>
 
 #include "core/gfid.h"
-#include "core/keys.h"
 #include "core/lane.h"
 #include "rpc/codec/messages.h"
 
@@ -20,11 +19,10 @@ inline constexpr std::uint32_t relay_login = 1;
 /// Takes a PartId, and returns an error number that is followed by the part.
 inline constexpr std::uint32_t relay_fetch = 2;
 /// The next two take a msg::SetvolumeRequest and return a msg::CommonReply, each with an encoded
-/// message under `relay_message`. This one takes and returns a PartnerNotice.
+/// message under `lead::message`. This one takes and returns a PartnerNotice.
 inline constexpr std::uint32_t relay_notice = 3;
 /// Takes a gfid, and returns the BlameWords of that object.
 inline constexpr std::uint32_t relay_blame = 4;
-inline constexpr KeyName relay_message{"ashlar.lead.message"};
 
 /// The longest wait for a part to arrive from the client, and for the first connection to a brick.
 inline constexpr Nanos relay_wait_max = std::chrono::seconds(2);

@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include "protocol/cluster/lead_message.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/record_checksum_keys.h"
 #include "protocol/streams/relay.h"
@@ -162,13 +163,13 @@ Result<std::string> PeerLink::ask(std::uint32_t procedure, std::string message, 
   if (!is_connected()) return fail(Errno::notconn, "server");
   const ConnectionPtr connection = rpc_.connection();
   msg::SetvolumeRequest request;
-  request.dict.dict.set_bytes(relay_message, std::move(message));
+  request.dict.dict.set_bytes(lead::message, std::move(message));
   const Result<msg::CommonReply> reply =
       connection->ask<msg::CommonReply>(relay_program, procedure, request, lane_.now() + timeout);
   if (!reply) return std::unexpected(with_refusal_as_nosys(reply.error(), *connection));
   if (reply->op_ret < 0)
     return fail(static_cast<Errno>(reply->op_errno), "server", "it is not this brick's partner");
-  return std::string(reply->xdata.dict.get_bytes(relay_message).value_or(""));
+  return std::string(reply->xdata.dict.get_bytes(lead::message).value_or(""));
 }
 
 void PeerLink::start_over(const Error& reason) {

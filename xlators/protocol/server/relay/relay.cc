@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/cluster/lead_message.h"
 #include "protocol/record_checksum_keys.h"
 
 namespace ashlar::server {
@@ -165,10 +166,10 @@ void Relay::serve_partner(IncomingCall& call) {
   Result<std::string> answer = fail(Errno::acces);
   if (is_admitted(call.connection()))
     answer = answer_partner_(call.connection(), call.procedure(),
-                             request->dict.dict.get_bytes(relay_message).value_or(""));
+                             request->dict.dict.get_bytes(lead::message).value_or(""));
   msg::CommonReply reply;
   if (answer)
-    reply.xdata.dict.set_bytes(relay_message, *std::move(answer));
+    reply.xdata.dict.set_bytes(lead::message, *std::move(answer));
   else
     reply = {.op_ret = -1, .op_errno = static_cast<std::int32_t>(answer.error().code)};
   call.reply_message(reply);

@@ -217,7 +217,7 @@ TEST_F(DistributeFailure, ARenameThatFailsLeavesNoLinktoFile) {
 }
 
 TEST_F(DistributeFailure, NoNewFileTakesTheNameOfARenameInDoubt) {
-  constexpr int moments = 100;
+  constexpr int moments = 250;
   with(2, [&] {
     PathClient user = client();
     ASSERT_TRUE(user.mkdir("d"));
@@ -228,7 +228,7 @@ TEST_F(DistributeFailure, NoNewFileTakesTheNameOfARenameInDoubt) {
       ASSERT_TRUE(user.make_file(from, "x"));
       Nursery nursery;
       nursery.spawn([&] {
-        this_fiber::sleep_for(1ms + moment * 70us);
+        this_fiber::sleep_for(1ms + moment * 40us);
         network->refuse("host0", true);
         network->cut("host0");
       });

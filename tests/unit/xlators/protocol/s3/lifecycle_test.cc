@@ -22,6 +22,7 @@ TEST(S3Lifecycle, AFilterThatIsNotFullyUnderstoodIsRefused) {
        {"", "<Filter/><Prefix/>", "<Filter/><Filter/>", "<Filter>logs/</Filter>",
         "<Filter><Prefx>a</Prefx></Filter>", "<Filter><Prefix><Prefix>a</Prefix></Prefix></Filter>",
         "<Filter><Prefix/><Prefix>a</Prefix></Filter>", "<Filter><And><And/></And></Filter>",
+        "<Filter><And/></Filter>", "<Filter><Prefix value='a'/></Filter>",
         "<Filter><Tag><Key>a</Key></Tag></Filter>", "<Filter/><Status>Disabled</Status>",
         "<Filter><ObjectSizeLessThan>1k</ObjectSizeLessThan></Filter>"})
     EXPECT_EQ(code(with_rule(filter)), "MalformedXML") << filter;
