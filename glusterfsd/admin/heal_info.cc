@@ -18,6 +18,7 @@
 #include "protocol/cluster/lead.h"
 #include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
+#include "protocol/names/name_votes.h"
 #include "protocol/recovery_keys.h"
 
 namespace ashlar {
@@ -67,6 +68,7 @@ Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
   Call call = heal_tool_call();
   Lookup lookup{.loc = Loc::of(graph.inodes().root())};
   lookup.xdata.set_uint(disperse_keys::version, version_bytes);
+  lookup.xdata.set_int(name_votes::undecided_key, 1);  // one brick alone cannot decide a change
   TRY(const Lookup::Reply root, leaf.fop(call, lookup));
   TRY(std::string stamp, read_heal_stamp(graph, leaf));
   // Read this first: a brick is declared verified only after the indices list the remaining work.

@@ -106,6 +106,7 @@ def test_a_mount_of_a_waiting_brick_succeeds_and_works_once_the_other_is_back(bo
     pair.mount.unmount()
     pair.mount = pair.client.mount(pair.nodes[1], "vol")
     assert pair.read() == errno.ENOTCONN
+    assert "force-lead" in pair.heal_info().stderr
     pair.start_both()
     assert pair.read() == "new" and (pair.mount / "last").is_dir()
 
