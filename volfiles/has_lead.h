@@ -5,7 +5,7 @@
 
 namespace ashlar {
 
-/// Whether a brick of such a set serves alone only while it leads. Any explicit quorum type replaces
+/// Whether a brick of such a set serves alone only while it leads. An explicit quorum type replaces
 /// that rule, and a snapshot has no changes that a brick could miss.
 inline bool has_lead(const Volume& volume, const Geometry& geometry) {
   return geometry.type == VolumeType::replicate && geometry.replica == 2 &&

@@ -21,7 +21,7 @@ inline constexpr std::uint32_t force_ipc = 0x414c4404;
 
 inline bool is_request(std::uint32_t number) { return number >= hold_ipc && number <= force_ipc; }
 
-/// In a request for a hold: the client needs the brick alone, so the brick takes the lead if it can.
+/// In a request for a hold: the client needs the brick alone, which then takes the lead if it can.
 inline constexpr KeyName is_needed{"ashlar.lead.needed"};
 /// Identifies one uninterrupted period in which the brick leads.
 inline constexpr KeyName term{"ashlar.lead.term"};
@@ -38,7 +38,7 @@ inline constexpr KeyName is_waiting{"ashlar.lead.waiting"};
 inline constexpr KeyName is_forced{"ashlar.lead.forced"};
 /// The partner runs a release that does not follow these rules.
 inline constexpr KeyName has_older_partner{"ashlar.lead.older-partner"};
-/// The seconds since the brick has started or last heard from its partner; absent without a partner.
+/// The seconds since the brick started or last heard from its partner; absent without a partner.
 inline constexpr KeyName silence{"ashlar.lead.silence"};
 
 /// In .glusterfs/unlink, which GlusterFS and earlier releases empty when they start.

@@ -9,8 +9,8 @@
 
 #include "core/files.h"
 #include "core/reached.h"
-#include "protocol/recycle.h"
 #include "protocol/cluster/lead.h"
+#include "protocol/recycle.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/history.h"
 #include "xlators/cluster/disperse/coding/codec.h"
@@ -328,7 +328,8 @@ static bool is_waiting(Cluster& cluster, std::size_t brick) {
     Call call;
     Ipc ask{.op = lead::state_ipc};
     const Result<Ipc::Reply> state = graph.top().fop(call, ask);
-    waits = !state || state->xdata.contains(lead::is_waiting) || !state->xdata.contains(lead::is_paired);
+    waits = !state || state->xdata.contains(lead::is_waiting) ||
+            !state->xdata.contains(lead::is_paired);
   });
   return waits;
 }

@@ -47,7 +47,8 @@ bool uses_model(const Shape& shape) {
 }
 
 constexpr std::array features = {
-    Feature{"auto", &Shape::needs_first_brick, 15, [](const Shape& shape) { return shape.has_lead(); }},
+    Feature{"auto", &Shape::needs_first_brick, 15,
+            [](const Shape& shape) { return shape.has_lead(); }},
     Feature{"rebalance", &Shape::grows, 50,
             [](const Shape& shape) { return shape.groups > 1 && !has_outages(shape); }},
     Feature{"shares", &Shape::has_shares, 25,
@@ -92,9 +93,7 @@ constexpr std::array features = {
     Feature{"no-space", &Shape::lacks_space, 5,
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
     Feature{"classic", &Shape::is_classic, 15,
-            [](const Shape& shape) {
-              return shape.has_redundancy() && !has_outages(shape);
-            }},
+            [](const Shape& shape) { return shape.has_redundancy() && !has_outages(shape); }},
     Feature{"defaults", &Shape::has_default_options, 0},
     Feature{"away", &Shape::has_absences, 60, has_outages},
     Feature{"host", &Shape::has_shared_hosts, 40, has_outages},
@@ -194,8 +193,7 @@ Result<Shape> draw_shape(std::uint64_t seed, std::optional<std::string_view> lay
     const std::uint64_t lot = feature.is_on == &Shape::needs_first_brick
                                   ? RandomStream(seed).fork().below(100)
                                   : random.below(100);
-    if ((lot >= feature.percent && !is_needed) || !feature.is_possible(shape))
-      continue;
+    if ((lot >= feature.percent && !is_needed) || !feature.is_possible(shape)) continue;
     shape.*feature.is_on = true;
     shape.name += fmt::format(",{}", feature.name);
   }

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "protocol/cluster/found_rename.h"
 #include "protocol/lookup_keys.h"
+#include "protocol/names/found_rename.h"
 #include "xlators/cluster/distribute/components.h"
 
 namespace ashlar::distribute {

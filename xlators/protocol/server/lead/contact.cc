@@ -43,7 +43,7 @@ bool Lead::is_partner_dead() const {
          (link_error_ && *link_error_ == Errno::connrefused && !is_in_contact());
 }
 
-/// The partner goes on alone after a silence of the whole timeout, so a pause of half of it is safe.
+/// The partner goes on alone after a silence of the whole timeout, so a pause of half that is safe.
 /// Must precede each use of the standing, because any fiber can be the first to run after a pause.
 void Lead::check_for_pause() {
   const Nanos gap = lane_.now() - std::exchange(ticked_at_, lane_.now());

@@ -214,7 +214,7 @@ Result<Void> Lead::judge_partner() {
   return Void{};
 }
 
-/// A client may have seen the old names on the partner alone, so this brick must not decide a change
+/// A client may have seen the old names on the partner, so this brick must not decide a change
 /// alone that it has carried out before the offer. Suspends.
 Result<Void> Lead::consider_offer() {
   const std::uint64_t offer = standing_.offer();

@@ -18,7 +18,7 @@
 
 namespace ashlar::server {
 
-/// Keeps in contact with the brick's partner, applies the rules of Standing, and serves the requests
+/// Keeps in contact with the partner, applies the rules of Standing, and serves the requests
 /// of protocol/cluster/lead.h.
 ///
 /// Promise  while a client has a hold or this brick blames its partner, the partner waits. Only two

@@ -39,7 +39,7 @@ struct LeadMark {
 /// Invariant  a brick takes the lead only if it is current, and its partner is known to wait.
 class Standing {
  public:
-  /// A brick that has had a partner starts as waiting, unless it leads. `process` is a random number
+  /// A paired brick starts as waiting, unless it leads. `process` is a random number
   /// that is not 0.
   Standing(LeadMark mark, std::uint64_t process);
 

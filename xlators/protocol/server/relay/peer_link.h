@@ -38,7 +38,7 @@ class PeerLink {
   /// Follows the state of a link. The functions must not suspend.
   struct Watcher {
     std::function<void()> connected;
-    /// The error is connrefused if the brick's host says that the brick is not running, and nosys if
+    /// The error is connrefused if the host says that the brick is not running, and nosys if
     /// the brick runs a release without this program.
     std::function<void(const Error&)> failed;
   };

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/cluster/lead_message.h"
+#include "protocol/brick/lead_message.h"
 #include "protocol/record_checksum_keys.h"
 
 namespace ashlar::server {
