@@ -118,8 +118,7 @@ Dict Lead::hold(Connection& connection, bool is_needed) {
     release(connection);
     return reply;
   }
-  // A mere inquiry before the pairing must not make a partner wait that has been serving alone.
-  if (!connection.is_open() || (!standing_.mark().is_paired && !is_needed)) return reply;
+  if (!connection.is_open()) return reply;
   if (holders_.try_emplace(&connection, &connection).second) (void)hold_back();
   reply.set_uint(lead::term, standing_.mark().term);
   if (are_holds_awaited_) reply.set_int(lead::is_awaited, 1);
