@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "core/keys.h"
+#include "core/result.h"
 
 namespace ashlar::lead {
 
@@ -20,9 +21,15 @@ inline constexpr std::uint32_t state_ipc = 0x414c4403;
 inline constexpr std::uint32_t force_ipc = 0x414c4404;
 
 inline bool is_request(std::uint32_t number) { return number >= hold_ipc && number <= force_ipc; }
+/// Whether the error is the answer of a brick of GlusterFS or of an earlier release.
+inline bool is_unknown_request(Errno error) {
+  return error == Errno::nosys || error == Errno::opnotsupp || error == Errno::perm;
+}
 
 /// In a request for a hold: the client needs the brick alone, which then takes the lead if it can.
 inline constexpr KeyName is_needed{"ashlar.lead.needed"};
+/// In a request for a hold: the client has held the partner's lead this many milliseconds ago.
+inline constexpr KeyName partner_led_ms{"ashlar.lead.partner-led-ms"};
 /// Identifies one uninterrupted period in which the brick leads.
 inline constexpr KeyName term{"ashlar.lead.term"};
 /// In the reply to that request: only holds keep the partner waiting.
@@ -34,6 +41,8 @@ inline constexpr KeyName is_awaited{"ashlar.lead.awaited"};
 inline constexpr KeyName is_paired{"ashlar.lead.paired"};
 /// The brick serves only the clients that also reach its partner.
 inline constexpr KeyName is_waiting{"ashlar.lead.waiting"};
+/// The brick has found that it has no change which its partner lacks.
+inline constexpr KeyName has_current_partner{"ashlar.lead.current-partner"};
 /// An administrator has made the brick lead, and has accepted the loss of changes.
 inline constexpr KeyName is_forced{"ashlar.lead.forced"};
 /// The partner runs a release that does not follow these rules.

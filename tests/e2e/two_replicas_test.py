@@ -7,7 +7,7 @@ import signal
 import time
 
 from lib.case import timeout
-from lib.lagging import link_cut, suspended
+from lib.lagging import cut_off, link_cut, suspended
 from lib.ok_to_stop import obstacles, wait_until_ok
 from lib.pool import make_pool
 from lib.shell import wait_for
@@ -172,6 +172,57 @@ def test_a_brick_that_was_paused_waits(box):
     pair.await_connection(1)
     time.sleep(PING_TIMEOUT_S + 1)
     assert pair.read() == errno.ENOTCONN
+
+
+@timeout(200)
+def test_a_brick_that_was_cut_off_waits_if_a_client_has_used_its_partner(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
+    with cut_off(pair.nodes[1]):
+        pair.store("new")
+        pair.bricks[0].kill_brick()
+    pair.await_connection(1)
+    assert pair.read() == errno.ENOTCONN
+    pair.mount = pair.client.mount(pair.nodes[1], "vol")
+    assert pair.read() == errno.ENOTCONN
+    wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
+    pair.await_both()
+    assert pair.read() == "new"
+
+
+@timeout(200)
+def test_heal_keeps_what_one_leader_has_changed_and_the_other_has_removed(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
+    changed = ["saves/replaced", "removals/file", "removals/tree/below/file", "moves/tree/file"]
+    for name in changed + ["removals/unchanged", "removals/unchanged-tree/file", "removals/filled/file"]:
+        (pair.mount / name).parent.mkdir(parents=True, exist_ok=True)
+        pair.store("old", name)
+    pair.await_both()
+    with cut_off(pair.nodes[1]):
+        for name in changed + ["removals/filled/added"]:
+            pair.store("first", name)
+        pair.mount.unmount()  # no client can tell the second brick what it has missed
+        pair.bricks[0].kill_brick()
+    mount = pair.mount = pair.client.mount(pair.nodes[1], "vol", "attribute-timeout=0,entry-timeout=0")
+    pair.store("second", "saves/temporary")
+    (mount / "saves/temporary").rename(mount / "saves/replaced")
+    (mount / "moves/tree/file").rename(mount / "moves/file")
+    (mount / "moves/tree").rmdir()
+    for name in ("file", "unchanged"):
+        (mount / "removals" / name).unlink()
+    for name in ("tree", "unchanged-tree", "filled"):
+        shutil.rmtree(mount / "removals" / name)
+    wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
+    pair.volume.wait_for_bricks(mount, 2)
+    wait_for("the split brain", lambda: "/saves - Is in split-brain" in pair.heal_info().stdout, timeout_s=60, poll_s=0.3)
+    assert [(brick.brick / "saves/replaced").read_text() for brick in pair.bricks] == ["first", "second"]
+    pair.gluster("volume", "heal", "vol", "split-brain", "source-brick", pair.bricks[0].brick_name(), "/saves/replaced")
+    pair.gluster("volume", "heal", "vol")
+    pair.await_both()
+    for root in (mount, pair.bricks[0].brick, pair.bricks[1].brick):
+        assert sorted(os.listdir(root / "removals")) == ["file", "filled", "tree"]
+        assert os.listdir(root / "moves") == ["file"]
+        for name in changed[:3] + ["removals/filled/added", "moves/file"]:
+            assert (root / name).read_text() == "first", name
 
 
 @timeout(200)

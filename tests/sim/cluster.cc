@@ -12,14 +12,6 @@ namespace ashlar::sim {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-std::string link_to_partner(std::size_t brick) {
-  return Cluster::host(brick ^ 1U) + "@" + Cluster::host(brick);
-}
-
-}  // namespace
-
 Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection& selection,
                  Trace& trace, XlatorLoader& loader)
     : network(lane, streams.network),

@@ -128,6 +128,9 @@ class Cluster {
   static std::string link(const Process& process, std::size_t brick) {
     return host(brick) + "@" + process.name;
   }
+  static std::string link_to_partner(std::size_t brick) {
+    return host(brick ^ 1U) + "@" + host(brick);
+  }
   static std::string link_to_thin_arbiter(const Process& process) {
     return std::string(ThinArbiterHost::host) + "@" + process.name;
   }

@@ -75,6 +75,8 @@ class ModelHistory {
     recounts.close();
     checker.end();
     if (shape_.has_bad_disks && draw(2) == 0) renew_a_disk();
+    if (shape_.has_lead() && !shape_.has_disk_faults() && !shape_.grows && draw(4) == 0)
+      return_after_isolation();
     if (!shape_.grows) perhaps_stay_degraded();
     close_files();
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
@@ -211,6 +213,37 @@ class ModelHistory {
     }
     trace_.add(Trace::fault, "* server {} boots", 1 - first);
     on_server(1 - first, &Cluster::start_brick);
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+  }
+
+  /// One server runs without its link while the clients use the other. That one then dies, and the
+  /// link returns. Only the clients know that the first server is outdated.
+  void return_after_isolation() {
+    if (!settle(cluster_)) return;
+    close_files();
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::size_t isolated = draw(2), leader = 1 - isolated;
+    const std::array links = {Cluster::host(isolated), Cluster::link_to_partner(isolated)};
+    trace_.add(Trace::fault, "* server {} loses its link", isolated);
+    for (const std::string& link : links) cluster_.part(link, true);
+    this_fiber::sleep_for(1min);
+    for (std::size_t number = 0; number < Cluster::clients; ++number) {
+      const Using client(cluster_.client(number));
+      Session session(cluster_, *client, 100 + number, true);
+      if (!session.send(Setattr{.loc = Loc::of(session.root())}))
+        trace_.wrong("a client cannot use the server that it reaches");
+    }
+    work(few_bursts);
+    close_files();
+    trace_.add(Trace::fault, "* server {} dies, and the link returns", leader);
+    cluster_.kill_brick(leader);
+    for (const std::string& link : links) cluster_.reunite(link);
+    this_fiber::sleep_for(10s);
+    work(few_bursts);
+    trace_.add(Trace::fault, "* server {} boots", leader);
+    cluster_.start_brick(leader);
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 

@@ -60,12 +60,12 @@ Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
   Call call;
   Ipc op{.op = lead::hold_ipc};
   if (is_needed) op.xdata.set_int(lead::is_needed, 1);
+  const Nanos sent_at = group_.lane().now();
+  if (const std::optional<Nanos>& led_at = led_at_.at(1 - child))
+    op.xdata.set_int(lead::partner_led_ms, (sent_at - *led_at) / std::chrono::milliseconds(1));
   const Result<Ipc::Reply> reply = group_[child].xlator->fop(call, op);
   if (session != group_[child].session) return group_.raise(Errno::notconn);
-  // A brick of GlusterFS or of an earlier release does not know the request.
-  const bool is_older =
-      !reply && (reply.error() == Errno::nosys || reply.error() == Errno::opnotsupp ||
-                 reply.error() == Errno::perm);
+  const bool is_older = !reply && lead::is_unknown_request(reply.error().code);
   if (!reply && !is_older) return std::unexpected(reply.error());
   const Dict state = reply ? reply->xdata : Dict();
   const bool is_paired = state.contains(lead::is_paired);
@@ -78,6 +78,7 @@ Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
            .is_paired = is_paired,
            .is_forced = state.contains(lead::is_forced),
            .is_older = is_older};
+  if (is_paired) led_at_.at(child) = sent_at;
   session_ = session;
   term_ = static_cast<std::uint64_t>(term.value_or(0));
   return state.contains(lead::is_awaited);

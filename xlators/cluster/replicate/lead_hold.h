@@ -65,6 +65,8 @@ class LeadHold final : public Voter {
   std::uint64_t term_ = 0;
   ChildSet refusers_;  ///< They have refused the last request on their present connections.
   std::array<std::uint64_t, 2> requests_{};  ///< Counts the requests to each child that have begun.
+  /// When the last request was sent that found the child leading.
+  std::array<std::optional<Nanos>, 2> led_at_;
   Nanos wanted_at_{0}, inquire_after_{0};
 };
 

@@ -10,7 +10,7 @@ replicate_sources = files(
   'heal/events.cc',
   'transaction/copy_range.cc',
   'recheck.cc', 'lead_hold.cc',
-  'heal/settle.cc', 'heal/name_recovery.cc',
+  'heal/settle.cc', 'heal/name_recovery.cc', 'heal/contested_removal.cc',
   'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/thin_arbiter.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',

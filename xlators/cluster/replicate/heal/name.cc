@@ -6,6 +6,7 @@
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/contested_removal.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 #include "xlators/cluster/replicate/unverified.h"
@@ -327,8 +328,8 @@ Result<Healed> Healer::propagate_object(Call& call, const Loc& place, const Insp
 }
 
 /// Those outside `authorities` whose object must not be discarded, because no authority has it by
-/// any name and their blame does not show that it was removed.
-/// cost  0, or 3 round trips for each authority and such child. Suspends.
+/// any name, and either their blame does not show that it was removed or the removal is contested.
+/// cost  as is_removal_contested(); 3 round trips more for each authority and such child. Suspends.
 Result<ChildSet> Healer::with_unique_object(Call& call, const Loc& place, const Inspection& found,
                                             const Inspection& directory, ChildSet authorities) {
   const ChildSet having = succeeded(found.answers);
@@ -339,9 +340,19 @@ Result<ChildSet> Healer::with_unique_object(Call& call, const Loc& place, const 
   const ChildSet wholly_blamed = accused(directory.witnesses, ChangeType::data);
   ChildSet unique;
   for (const std::size_t child : having - authorities - group_.arbiters()) {
+    const Iatt& stat = found.seen[child]->stat;
+    if (with_other_object(found.seen, having, having & authorities).contains(child)) {
+      TRY(const bool is_contested,
+          is_removal_contested(group_, anonymous_, call, child, stat, *found.witnesses[child]));
+      if (is_contested) {
+        group_.log().warning("{} is kept, because {} has changed it and the other brick has "
+                             "removed or replaced it", describe(place), group_[child].xlator->name());
+        unique.add(child);
+        continue;
+      }
+    }
     const bool is_contesting = contesters.contains(child);
     if (!is_contesting && (!may_be_split || wholly_blamed.contains(child))) continue;
-    const Iatt& stat = found.seen[child]->stat;
     bool is_accounted_for = false;
     for (const std::size_t authority : authorities) {
       if (!is_accounted_for && !is_contesting)

@@ -129,6 +129,21 @@ void Lead::release(Connection& connection) {
   if (holders_.erase(&connection) != 0) review_soon();
 }
 
+/// A partner that ends its lead says so afterwards. If it has been silent since before the report,
+/// this brick was therefore cut off, and has mistaken that for the partner's death.
+void Lead::report_lead_of_partner(Nanos age) {
+  check_for_pause();
+  // The margin is for the time that the report has spent on its way.
+  if (!standing_.is_current() || lane_.now() - heard_at_ < age + 2 * interval()) return;
+  standing_.record_missed_lead();
+  if (standing_.is_current()) return;
+  reached("lead: a client tells a brick that its partner has led");
+  log_.warning("the brick waits, because a client has used its partner alone while the two bricks "
+               "had no contact");
+  revoke_holds();
+  review_soon();
+}
+
 /// A client learns of the end of a hold only through its connection.
 void Lead::revoke_holds() {
   for (const auto& [key, connection] : std::exchange(holders_, {})) {
@@ -257,6 +272,8 @@ Dict Lead::state() {
   state.set_int(lead::silence, (lane_.now() - heard_at_) / std::chrono::seconds(1));
   if (standing_.mark().is_paired) state.set_int(lead::is_paired, 1);
   if (!standing_.is_current()) state.set_int(lead::is_waiting, 1);
+  if (standing_.verdict() == PartnerVerdict::is_current)
+    state.set_int(lead::has_current_partner, 1);
   if (standing_.mark().is_forced) state.set_int(lead::is_forced, 1);
   if (link_error_ && *link_error_ == Errno::nosys) state.set_int(lead::has_older_partner, 1);
   return state;

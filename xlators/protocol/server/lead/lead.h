@@ -50,6 +50,8 @@ class Lead {
   /// Answers lead::hold_ipc. Suspends.
   Dict hold(Connection& connection, bool is_needed);
   void release(Connection& connection);
+  /// A client reports that the partner was leading at least until `age` ago.
+  void report_lead_of_partner(Nanos age);
   /// Call this before an xattrop, and keep the result until that has ended. If the xattrop blames
   /// the partner, this first tells the partner to wait. May suspend.
   [[nodiscard]] Restraint before_xattrop(const Dict& operands);

@@ -45,8 +45,14 @@ void Server::configure_lead() {
 
 Result<Ipc::Reply> Server::serve_lead(Connection* client, const Ipc& op) {
   if (!lead_) return raise(Errno::opnotsupp, "only a brick has a lead");
-  if (op.op == lead::hold_ipc && client != nullptr)
+  if (op.op == lead::hold_ipc && client != nullptr) {
+    // A larger age would overflow, and precedes any contact of a running brick.
+    constexpr std::int64_t age_ms_max = std::int64_t{1} << 40;
+    const std::optional<std::int64_t> age_ms = op.xdata.get_int(lead::partner_led_ms);
+    if (age_ms && *age_ms >= 0 && *age_ms < age_ms_max)
+      lead_->report_lead_of_partner(std::chrono::milliseconds(*age_ms));
     return Ipc::Reply{.xdata = lead_->hold(*client, op.xdata.contains(lead::is_needed))};
+  }
   if (op.op == lead::release_ipc && client != nullptr) lead_->release(*client);
   if (op.op == lead::force_ipc) TRY_VOID(lead_->force());
   return Ipc::Reply{.xdata = lead_->state()};

@@ -85,6 +85,10 @@ void Standing::record_pause() {
   if (mark_.is_paired && !leads()) begin_waiting();
 }
 
+void Standing::record_missed_lead() {
+  if (mark_.is_paired && !mark_.is_forced) begin_waiting();
+}
+
 void Standing::unpair() {
   mark_ = {};
   is_current_ = true;

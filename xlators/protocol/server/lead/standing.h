@@ -74,6 +74,8 @@ class Standing {
   void accept_offer();
   /// The partner may have taken the lead during a pause of this process.
   void record_pause();
+  /// The partner has led without this brick's knowledge. Only a forced lead outlasts that.
+  void record_missed_lead();
   /// The partner does not follow these rules, so this brick serves alone whenever it is asked.
   void unpair();
 

@@ -1,0 +1,73 @@
+// Searches an object that heal is about to remove for changes that the other replica lacks.
+#include "xlators/cluster/replicate/heal/contested_removal.h"
+
+#include <optional>
+#include <vector>
+
+#include "core/reached.h"
+#include "protocol/cluster/lead.h"
+#include "protocol/fops/gone.h"
+#include "xlators/cluster/common/listing.h"
+
+namespace ashlar::replicate {
+namespace {
+
+/// A replica that blames itself is incomplete, and only repeats the blame of others.
+bool has_own_change(const Witness& changelog, std::size_t child) {
+  return changelog.pending[child].is_zero() && !changelog.pending[1 - child].is_zero();
+}
+
+/// A brick declares its partner current only if it has no such change in any object.
+Result<bool> may_have_own_changes(Group& group, Call& call, std::size_t child) {
+  const Result<Ipc::Reply> state = group[child].xlator->fop(call, Ipc{.op = lead::state_ipc});
+  if (!state && lead::is_unknown_request(state.error().code)) return false;
+  if (!state) return std::unexpected(state.error());
+  return state->xdata.contains(lead::is_paired) &&
+         !state->xdata.contains(lead::has_current_partner);
+}
+
+/// Skips what the other child has moved out of the directory, because heal keeps that.
+Result<bool> has_own_change_below(Group& group, AnonymousInodes& anonymous, Call& call,
+                                  std::size_t child, const InodePtr& top) {
+  for (std::vector<InodePtr> directories = {top}; !directories.empty();) {
+    const InodePtr directory = directories.back();
+    directories.pop_back();
+    TRY(const std::vector<std::string> names, names_on(group, call, directory, child));
+    for (const std::string& name : names) {
+      Lookup look{.loc = Loc::of(directory, name)};
+      look.xdata.set_int(keys::gfidless_lookup, 1);
+      group.names().request(look.xdata);
+      TRY(const auto found, unless_gone(group.wind(child, call, look)));
+      if (!found || found->stat.gfid.is_null()) continue;
+      const bool is_changed = has_own_change(Witness::read(group.names(), found->xdata), child);
+      if (!is_changed && !found->stat.is_dir()) continue;
+      const InodePtr object = group.inodes().intern(found->stat);
+      TRY(const bool is_moved, anonymous.has_name(call, 1 - child, object));
+      if (is_moved) continue;
+      if (is_changed) return true;
+      directories.push_back(object);
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+Result<bool> is_removal_contested(Group& group, AnonymousInodes& anonymous, Call& call,
+                                  std::size_t child, const Iatt& object, const Witness& changelog) {
+  if (group.voter() != &group.lead() || object.gfid.is_null()) return false;
+  bool is_changed = has_own_change(changelog, child);
+  if (!is_changed && !object.is_dir()) return false;
+  TRY(const bool is_possible, may_have_own_changes(group, call, child));
+  if (!is_possible) return false;
+  const InodePtr inode = group.inodes().intern(object);
+  TRY(const bool is_renamed, anonymous.has_name(call, 1 - child, inode));
+  if (is_renamed) return false;
+  if (!is_changed) {
+    TRY(is_changed, has_own_change_below(group, anonymous, call, child, inode));
+  }
+  if (is_changed) reached("replicate heal: one of two replicas has changed what the other removed");
+  return is_changed;
+}
+
+}  // namespace ashlar::replicate
