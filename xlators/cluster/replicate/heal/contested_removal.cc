@@ -19,7 +19,8 @@ bool has_own_change(const Witness& changelog, std::size_t child) {
 
 /// A brick declares its partner current only if it has no such change in any object.
 Result<bool> may_have_own_changes(Group& group, Call& call, std::size_t child) {
-  const Result<Ipc::Reply> state = group[child].xlator->fop(call, Ipc{.op = lead::state_ipc});
+  Ipc ask{.op = lead::state_ipc};
+  const Result<Ipc::Reply> state = group[child].xlator->fop(call, ask);
   if (!state && lead::is_unknown_request(state.error().code)) return false;
   if (!state) return std::unexpected(state.error());
   return state->xdata.contains(lead::is_paired) &&
