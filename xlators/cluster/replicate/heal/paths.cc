@@ -124,8 +124,12 @@ Result<bool> Healer::heal_path(const Call& caller, std::size_t having, std::stri
     if (!answers[having]) return group_.raise(Errno::notconn);
     TRY_VOID(cluster::check_handle_was_read(*answers[having]));
     if (!*answers[having]) return group_.raise(Errno::noent);
-    // The name that a rename has left may have been given to another file.
-    if (!without_object(answers).empty() || (request.is_prerequisite && path.empty())) {
+    // The name that a rename has left may have been given to another file, or to a directory on
+    // this path.
+    const auto gfid_on = [&](std::size_t child) { return (**answers[child]).stat.gfid; };
+    const bool differs = most_alike(succeeded(answers), gfid_on) != succeeded(answers);
+    if (!without_object(answers).empty() ||
+        (request.is_prerequisite && (path.empty() || differs))) {
       TRY(const Healed healed, heal_name(caller, at, entry, request));
       if (healed == Healed::incomplete && request.is_prerequisite)
         return group_.raise(Errno::io, fmt::format("{} must be healed first", describe(look.loc)));

@@ -211,6 +211,26 @@ TEST_F(HealRenameTest, AFileKeepsANameWhileAnotherBrickIsAway) {
       }));
 }
 
+/// The file's new name cannot be healed before its old one.
+TEST_F(HealRenameTest, AFileMovesIntoADirectoryThatHasTakenItsName) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 2}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_file(client, "name", "content");
+    const InodePtr file = client.inode(client.lookup("name")->stat);
+    this_fiber::sleep_for(3s);
+    group.stop(good);
+    const Loc aside = Loc::of(client.root(), "aside", file);
+    EXPECT_TRUE(client.send(Rename{.from = Loc::of(client.root(), "name", file), .to = aside}));
+    const InodePtr directory = make_directory(client, client.root(), "name");
+    EXPECT_TRUE(client.send(Rename{.from = aside, .to = Loc::of(directory, "file")}));
+    heal(group);
+    EXPECT_EQ(client.content(directory, "file").value_or("?"), "content");
+    graph->stop();
+  }));
+}
+
 TEST_F(HealRenameTest, ADirectoryWhoseOldNameIsTakenKeepsItsNewOne) {
   REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
     auto graph = group.start_client();
