@@ -292,10 +292,12 @@ std::int64_t VolumeJudge::judge_partners(std::span<const Brick> set, std::size_t
           "Check the network and the firewall between the two servers; the brick's log has the "
           "cause",
           host_of(brick));
-    if (!own.lead.is_waiting) continue;
     // A partner whose glusterd is down can still be running.
     const bool is_alone =
         partner.state != "online" && (partner.state != "unknown" || own.lead.misses_partner);
+    // A brick that has lost power may lack changes that its partner has, even if it leads.
+    const bool needs_comparison = own.is_unverified && own.lead.is_paired && !own.lead.is_forced;
+    if (!own.lead.is_waiting && !(is_alone && needs_comparison)) continue;
     left = std::min<std::int64_t>(left, is_alone ? -1 : 0);
     if (is_alone)
       add(Severity::critical, coded("volume-no-quorum"),

@@ -71,6 +71,7 @@ void ask_for_lead(Services& services, BrickFacts& brick) {
   const auto number = [&](KeyName key) { return number_in(*answer, std::string(key.text)); };
   brick.lead = {.is_paired = number(lead::is_paired) != 0,
                 .is_waiting = number(lead::is_waiting) != 0,
+                .is_forced = number(lead::is_forced) != 0,
                 .misses_partner =
                     number(lead::silence) > silence_s_max && number(lead::has_older_partner) == 0};
 }

@@ -17,7 +17,7 @@ namespace ashlar::glusterd {
 /// The state of a brick of a replica 2 set; see protocol/cluster/lead.h. The member names are JSON
 /// field names in the protocol between nodes.
 struct LeadFacts {
-  bool is_paired = false, is_waiting = false;
+  bool is_paired = false, is_waiting = false, is_forced = false;
   bool misses_partner = false;  // it has not heard from the other brick for a while
 };
 

@@ -54,13 +54,16 @@ Result<std::string> read_heal_stamp(Graph& graph, Xlator& leaf) {
   return std::unexpected(dict.error());
 }
 
-/// A brick of GlusterFS or of an earlier release does not know the request, and never waits.
-Result<bool> waits_for_partner(Xlator& leaf) {
+/// A brick of GlusterFS or of an earlier release does not know the request, and never waits. An
+/// unverified brick may have lost changes that its partner has, so it waits even if it leads.
+Result<bool> waits_for_partner(Xlator& leaf, bool is_unverified) {
   Call call = heal_tool_call();
   Ipc ask{.op = lead::state_ipc};
   const Result<Ipc::Reply> state = leaf.fop(call, ask);
   if (!state && state.error() == Errno::notconn) return std::unexpected(state.error());
-  return state && state->xdata.contains(lead::is_waiting);
+  if (!state || !state->xdata.contains(lead::is_paired)) return false;
+  return state->xdata.contains(lead::is_waiting) ||
+         (is_unverified && !state->xdata.contains(lead::is_forced));
 }
 
 Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
@@ -76,7 +79,7 @@ Result<BrickIndex> read_brick_state(Graph& graph, Xlator& leaf) {
       get_xattr(leaf, graph.inodes().root(), recovery_keys::unverified_since.text);
   if (!unverified && unverified.error() != Errno::nodata && unverified.error() != Errno::opnotsupp)
     return std::unexpected(unverified.error());
-  TRY(const bool is_waiting, waits_for_partner(leaf));
+  TRY(const bool is_waiting, waits_for_partner(leaf, unverified.has_value()));
   return BrickIndex{
       .gfids = {},
       .is_unverified = unverified.has_value(),

@@ -7,6 +7,7 @@ import signal
 import time
 
 from lib.case import timeout
+from lib.disks import DiskVolume
 from lib.lagging import cut_off, link_cut, suspended
 from lib.ok_to_stop import obstacles, wait_until_ok
 from lib.pool import make_pool
@@ -148,6 +149,30 @@ def test_a_forced_lead_needs_no_majority_and_a_split_brain_keeps_no_brick_waitin
     assert [(brick.brick / "file").read_text() for brick in pair.bricks] == ["new", "forced"]
     pair.bricks[1].kill_brick()
     assert (pair.mount / "other").read_text() == "other"
+
+
+@timeout(200)
+def test_a_leader_that_has_lost_power_says_how_to_end_the_wait(box):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "replica2")
+    mount = node.mount(node, "vol", "attribute-timeout=0,entry-timeout=0")
+    (mount / "file").write_text("content")
+    volume.wait_until_healed()
+    volume.sync()
+    volume.lose_power(1)
+    wait_for("the lead", lambda: "leader" in (volume.bricks[0] / ".glusterfs/unlink/ashlar-lead").read_text())
+    assert (mount / "file").read_text() == "content"
+    volume.lose_power(0)
+    volume.restore_power(0)
+    command = f"gluster volume heal vol force-lead {volume.brick_name(0)}"
+    wait_for("the problem", lambda: command in " ".join(node.gluster("health", check=False).stdout.split()), poll_s=0.5)
+    assert command in node.gluster("volume", "heal", "vol", "info").stderr
+    assert node.run(["cat", mount / "file"], check=False).returncode != 0
+    logs = "".join(path.read_text() for path in node.file("/var/log/glusterfs").glob("*.log"))
+    assert f"force-lead {volume.brick_name(0)}" in logs, logs
+    node.gluster(*command.split()[1:])
+    wait_for("the file", lambda: node.run(["cat", mount / "file"], check=False).stdout == "content")
+    assert "force-lead" not in node.gluster("volume", "heal", "vol", "info").stderr
 
 
 @timeout(200)

@@ -333,6 +333,7 @@ Result<ChildSet> GoodReplicas::good_now(ChangeType type, const Call& caller,
   if (known.choice && group_.lane().now() < known.choice_ends &&
       group_.up().contains(*known.choice))
     return ChildSet::of(*known.choice);
+  if (readable.has_unverified) group_.lead().report_unverified_leader();
   return group_.raise(readable.of(type).empty() ? Errno::io : Errno::notconn);
 }
 

@@ -32,6 +32,7 @@ void LeadHold::start(Nursery& nursery, std::function<std::vector<ChildSet>()> lo
 void LeadHold::child_changed() {
   if (hold_ && group_[hold_->child].session != session_) hold_.reset();
   refusers_ = {};
+  has_reported_unverified_ = false;
   inquire_after_ = Nanos(0);
 }
 
@@ -43,6 +44,12 @@ Vote LeadHold::vote() const {
 
 ChildSet LeadHold::given_up() const {
   return hold_ && hold_->is_forced ? group_.all() - ChildSet::of(hold_->child) : ChildSet();
+}
+
+void LeadHold::report_unverified_leader() {
+  if (!hold_ || !hold_->is_paired || group_.up() == group_.all()) return;
+  if (!std::exchange(has_reported_unverified_, true))
+    group_.log().warning("{}", describe_wait(hold_->child));
 }
 
 bool LeadHold::may_vote_for(std::size_t child) const {
@@ -141,9 +148,8 @@ std::string LeadHold::describe_wait(std::size_t child) const {
   };
   const std::string brick = option("remote-host") + ':' + option("remote-subvolume");
   return fmt::format(
-      "brick {} waits for the other brick, which may have newer data, so calls fail with "
-      "ENOTCONN. {}",
-      brick, lead::remedy("VOLNAME", brick));
+      "brick {} waits for the other brick, which may have newer data, so calls fail. {}", brick,
+      lead::remedy("VOLNAME", brick));
 }
 
 // --- Releasing ----------------------------------------------------------------------------------

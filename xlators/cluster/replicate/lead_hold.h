@@ -38,6 +38,8 @@ class LeadHold final : public Voter {
   void inquire(bool must_be_fresh = false) override;
   /// The child whose changes an administrator has given up by forcing the other one to lead.
   ChildSet given_up() const;
+  /// Logs the remedy if the leader is alone and has no verified copy, once for each connection.
+  void report_unverified_leader();
 
  private:
   struct Hold {
@@ -58,6 +60,7 @@ class LeadHold final : public Voter {
   Nursery* nursery_ = nullptr;
   std::function<std::vector<ChildSet>()> lock_holders_;
   bool is_enabled_ = false, is_daemon_ = false, is_renewing_ = false;
+  bool has_reported_unverified_ = false;
 
   Mutex asking_;  ///< Orders the requests for holds and their releases.
   std::optional<Hold> hold_;

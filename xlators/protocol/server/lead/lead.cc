@@ -138,8 +138,9 @@ void Lead::report_lead_of_partner(Nanos age) {
   standing_.record_missed_lead();
   if (standing_.is_current()) return;
   reached("lead: a client tells a brick that its partner has led");
-  log_.warning("the brick waits, because a client has used its partner alone while the two bricks "
-               "had no contact");
+  log_.warning(
+      "the brick waits, because a client has used its partner alone while the two bricks "
+      "had no contact");
   revoke_holds();
   review_soon();
 }
