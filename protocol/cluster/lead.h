@@ -41,8 +41,8 @@ inline constexpr KeyName is_awaited{"ashlar.lead.awaited"};
 inline constexpr KeyName is_paired{"ashlar.lead.paired"};
 /// The brick serves only the clients that also reach its partner.
 inline constexpr KeyName is_waiting{"ashlar.lead.waiting"};
-/// The brick has found that it has no change which its partner lacks.
-inline constexpr KeyName has_current_partner{"ashlar.lead.current-partner"};
+/// The brick leads or has led, and has not declared its partner current since.
+inline constexpr KeyName has_led{"ashlar.lead.has-led"};
 /// An administrator has made the brick lead, and has accepted the loss of changes.
 inline constexpr KeyName is_forced{"ashlar.lead.forced"};
 /// The partner runs a release that does not follow these rules.

@@ -17,14 +17,14 @@ bool has_own_change(const Witness& changelog, std::size_t child) {
   return changelog.pending[child].is_zero() && !changelog.pending[1 - child].is_zero();
 }
 
-/// A brick declares its partner current only if it has no such change in any object.
+/// Only a brick that has led can have acknowledged a change alone. Recovery leaves blame on other
+/// bricks too, and that must not undo a removal.
 Result<bool> may_have_own_changes(Group& group, Call& call, std::size_t child) {
   Ipc ask{.op = lead::state_ipc};
   const Result<Ipc::Reply> state = group[child].xlator->fop(call, ask);
   if (!state && lead::is_unknown_request(state.error().code)) return false;
   if (!state) return std::unexpected(state.error());
-  return state->xdata.contains(lead::is_paired) &&
-         !state->xdata.contains(lead::has_current_partner);
+  return state->xdata.contains(lead::has_led);
 }
 
 /// Skips what the other child has moved out of the directory, because heal keeps that.

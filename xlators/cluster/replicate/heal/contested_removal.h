@@ -15,8 +15,8 @@ namespace ashlar::replicate {
 /// child lacks: a change of the object itself, or of anything below it. It is always false in a set
 /// without a lead, where a quorum has seen both the change and the removal.
 /// changelog  that of the object on `child`
-/// cost       0 for a file without blame, and 1 round trip for a directory. Unless `child` regards
-///            its partner as current, also 1 round trip for each object below. Suspends.
+/// cost       0 for a file without blame, and 1 round trip for a directory. If `child` has led,
+///            also 1 round trip for each object below. Suspends.
 /// errors     a child's
 Result<bool> is_removal_contested(Group& group, AnonymousInodes& anonymous, Call& call,
                                   std::size_t child, const Iatt& object, const Witness& changelog);

@@ -273,8 +273,7 @@ Dict Lead::state() {
   state.set_int(lead::silence, (lane_.now() - heard_at_) / std::chrono::seconds(1));
   if (standing_.mark().is_paired) state.set_int(lead::is_paired, 1);
   if (!standing_.is_current()) state.set_int(lead::is_waiting, 1);
-  if (standing_.verdict() == PartnerVerdict::is_current)
-    state.set_int(lead::has_current_partner, 1);
+  if (standing_.mark().has_led) state.set_int(lead::has_led, 1);
   if (standing_.mark().is_forced) state.set_int(lead::is_forced, 1);
   if (link_error_ && *link_error_ == Errno::nosys) state.set_int(lead::has_older_partner, 1);
   return state;

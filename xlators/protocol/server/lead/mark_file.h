@@ -29,13 +29,14 @@ class MarkFile {
     LeadMark mark{.is_paired = true, .is_forced = sector->starts_with(forced)};
     if (mark.is_forced || sector->starts_with(leading))
       std::from_chars(sector->data() + leading.size(), sector->data() + sector->size(), mark.term);
+    mark.has_led = mark.term != 0 || sector->starts_with(former);
     return mark;
   }
 
   Errno write(const LeadMark& mark) const {
     if (!mark.is_paired)
       return ::unlink(path_.c_str()) == 0 || errno == ENOENT ? Errno::ok : last_errno();
-    std::string text = "paired";
+    std::string text(mark.has_led ? former : "paired");
     if (mark.term != 0)
       text = std::string(mark.is_forced ? forced : leading) + std::to_string(mark.term);
     text.resize(disk_sector_bytes - 1, ' ');
@@ -43,7 +44,7 @@ class MarkFile {
   }
 
  private:
-  static constexpr std::string_view leading = "leader ", forced = "forced ";
+  static constexpr std::string_view leading = "leader ", forced = "forced ", former = "former";
   static_assert(leading.size() == forced.size());
 
   std::string path_;

@@ -38,7 +38,7 @@ bool Standing::receive(const PartnerNotice& notice) {
 }
 
 void Standing::begin_waiting() {
-  end_lead();
+  mark_ = {.is_paired = mark_.is_paired, .has_led = mark_.has_led};
   is_current_ = false;
   offer_ = 0;
   waiting_from_ = next_number_;
@@ -58,6 +58,7 @@ void Standing::go_on_without_answer() {
 void Standing::take_lead(std::uint64_t term) {
   invariant(is_current_ && is_partner_waiting_, "a brick leads only while its partner waits");
   mark_.term = term;
+  mark_.has_led = true;
 }
 
 void Standing::force_lead(std::uint64_t term) {

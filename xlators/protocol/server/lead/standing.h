@@ -33,6 +33,8 @@ struct LeadMark {
   bool is_paired = false;
   std::uint64_t term = 0;  ///< It is 0 unless the brick leads.
   bool is_forced = false;
+  /// The brick has led, and may have acknowledged changes that its partner still lacks.
+  bool has_led = false;
   friend bool operator==(const LeadMark&, const LeadMark&) = default;
 };
 
@@ -67,6 +69,7 @@ class Standing {
   void take_lead(std::uint64_t term);
   /// Takes the lead without the partner's consent.
   void force_lead(std::uint64_t term);
+  /// The partner has all changes of this brick.
   void end_lead();
   /// The caller has found no reason for the partner to wait, and has erased the stored lead.
   void declare_partner_current();
