@@ -105,6 +105,7 @@ Json grant_json(const Grant& grant, std::int64_t now_s) {
   return {{"name", grant.name},
           {"key", grant.id()},
           {"is_read_only", grant.is_read_only},
+          {"squashes_root", grant.squashes_root},
           {"created_s", grant.created_s},
           {"expires_s", grant.expires_s},
           {"has_expired", grant.expires_s != 0 && grant.expires_s <= now_s}};
@@ -117,6 +118,17 @@ Json reply_on_grants(Services& services, const std::string& volume) {
   return reply;
 }
 
+/// A brick of an earlier release would refuse the new rules, and with them every later revocation.
+/// Suspends.
+Outcome<Void> check_bricks_can_squash(Services& services, const std::string& volume) {
+  const std::set<std::string> older = survey_access(services, volume).unable_to_squash;
+  if (older.empty()) return Void{};
+  return refuse(fmt::format("root-squash is not available while these processes run an earlier "
+                            "release: {}. Restart them first",
+                            fmt::join(older, ", ")),
+                cli_protocol::op_errno::not_supported);
+}
+
 Outcome<Json> authorize_client(Services& services, const Fields& fields) {
   AddGrant command;
   Grant& grant = command.grant;
@@ -124,8 +136,12 @@ Outcome<Json> authorize_client(Services& services, const Fields& fields) {
   TRY(grant.name, fields.text("name"));
   TRY(grant.is_read_only, fields.boolean("is_read_only"));
   TRY(grant.expires_s, fields.number("expires_s"));
+  if (fields.all().contains("squashes_root")) {
+    TRY(grant.squashes_root, fields.boolean("squashes_root"));
+  }
   grant.created_s = services.lane.wall_time().sec;
   TRY_VOID(services.cluster.preview(command));
+  if (grant.squashes_root) TRY_VOID(check_bricks_can_squash(services, command.volume));
   TRY_VOID(ensure_authority(services));
   const TlsIdentity authority{access_of(services).authority_certificate,
                               access_of(services).authority_key};

@@ -14,7 +14,8 @@ std::string words_for_renewal(const Grant& grant) {
   // The CLI has computed the expiry a moment before the grant was created.
   const std::int64_t life_s = std::max<std::int64_t>(grant.expires_s - grant.created_s, 1);
   const std::int64_t unit_s = life_s >= units::day_s - 60 ? units::day_s : life_s >= 60 ? 60 : 1;
-  return fmt::format("{} expires {}", grant.is_read_only ? " read-only" : "",
+  return fmt::format("{}{} expires {}", grant.is_read_only ? " read-only" : "",
+                     grant.squashes_root ? " root-squash" : "",
                      units::duration_text((life_s + unit_s / 2) / unit_s * unit_s));
 }
 

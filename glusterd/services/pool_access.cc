@@ -76,7 +76,8 @@ admission::Rules PoolAccess::rules_of(const std::string& volume) const {
   for (const Pool::Node& node : pool_.others())
     if (!node.contact.key.empty()) rules.keys[node.contact.key] = {Right::node};
   for (const Grant& grant : settings().grants_of(volume))
-    rules.keys[grant.key] = {grant.is_read_only ? Right::read : Right::write, grant.expires_s};
+    rules.keys[grant.key] = {grant.is_read_only ? Right::read : Right::write, grant.expires_s,
+                             grant.squashes_root};
   return rules;
 }
 

@@ -72,7 +72,8 @@ Result<Json> admission_json(Graph& graph) {
                        {"process", one.process},
                        {"proof", one.proof},
                        {"has_password", one.has_password}});
-  return Json{{"rules", server->rules().encode()}, {"clients", clients}};
+  return Json{
+      {"rules", server->rules().encode()}, {"clients", clients}, {"can_squash_grants", true}};
 }
 
 /// The list is absent if the brick keeps no records of changed names.

@@ -27,7 +27,8 @@ class ClientLink : public Slot {
   /// Returns how long the request that `fiber` serves has been in its current MessageWait, or 0.
   virtual Nanos time_waited(const Fiber& fiber) const = 0;
 
-  bool is_read_only = false;  ///< The client's grant or the volume permits no change.
+  bool is_read_only = false;   ///< The client's grant or the volume permits no change.
+  bool squashes_root = false;  ///< The client's grant maps root to the anonymous user.
   /// The client may have begun changes of names on this connection. If it becomes read-only, it can
   /// still vote on those changes and report their outcomes.
   bool may_own_changes = false;

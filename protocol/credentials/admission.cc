@@ -11,6 +11,8 @@
 
 namespace ashlar::admission {
 
+constexpr unsigned root_squash_bit = 4;
+
 Enforcer::~Enforcer() = default;
 
 Error explain(Errno refusal, const std::string& credential) {
@@ -49,8 +51,10 @@ Result<Right> Rules::right_of(const std::string& key, std::int64_t now_s) const 
 
 std::string Rules::encode() const {
   std::string text = std::to_string(std::to_underlying(mode));
-  for (const auto& [key, entry] : keys)
-    text += fmt::format(",{}:{}:{}", key, std::to_underlying(entry.right), entry.expires_s);
+  for (const auto& [key, entry] : keys) {
+    const unsigned flags = entry.squashes_root ? root_squash_bit : 0;
+    text += fmt::format(",{}:{}:{}", key, std::to_underlying(entry.right) | flags, entry.expires_s);
+  }
   return text;
 }
 
@@ -64,9 +68,11 @@ Result<Rules> Rules::decode(std::string_view text) {
   if (words >> number && number <= std::to_underlying(Mode::secured))
     rules.mode = static_cast<Mode>(number);
   std::int64_t expires_s = 0;
-  for (std::string key; words >> key >> number >> expires_s;)
-    if (number <= std::to_underlying(Right::read))
-      rules.keys[key] = {static_cast<Right>(number), expires_s};
+  for (std::string key; words >> key >> number >> expires_s;) {
+    const unsigned right = number & ~root_squash_bit;
+    if (right <= std::to_underlying(Right::read) && number != root_squash_bit)
+      rules.keys[key] = {static_cast<Right>(right), expires_s, right != number};
+  }
   if (rules.encode() == text) return rules;
   return fail(Errno::inval, "server",
               fmt::format("option {} is malformed; only glusterd may set it", rules_option));

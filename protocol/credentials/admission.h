@@ -57,6 +57,7 @@ struct Rules {
   struct Entry {
     Right right = Right::read;
     std::int64_t expires_s = 0;  ///< Seconds since 1970; 0 means never.
+    bool squashes_root = false;  ///< Never set for a node.
   };
 
   Mode mode = Mode::open;
@@ -64,7 +65,8 @@ struct Rules {
 
   /// errors  expired · revoked: the key is not listed
   Result<Right> right_of(const std::string& key, std::int64_t now_s) const;
-  /// The text is the mode, followed by ",KEY:RIGHT:EXPIRY" for each key.
+  /// The text is the mode, followed by ",KEY:RIGHT:EXPIRY" for each key. RIGHT is raised by 4
+  /// for a key that squashes root. Earlier releases refuse such a text instead of ignoring that.
   std::string encode() const;
   /// An empty text gives the rules of a pool without an authority.
   static Result<Rules> decode(std::string_view text);

@@ -50,14 +50,17 @@ std::expected<std::int64_t, Refusal> parse_expiry(const std::string& word) {
 Parsed parse_authorize(Session&, Args args) {
   if (args.size() < 2) return std::unexpected(Refusal::usage());
   // A forgotten name must not yield a grant that may write.
-  if (args[1] == "read-only" || args[1] == "expires" || args[1] == "list")
+  if (args[1] == "read-only" || args[1] == "root-squash" || args[1] == "expires" ||
+      args[1] == "list")
     return std::unexpected(Refusal::usage(
         "Give the client's name after the volume. 'gluster volume grants' lists the grants."));
-  bool is_read_only = false;
+  bool is_read_only = false, is_squashed = false;
   std::int64_t expires_s = 0;
   for (std::size_t at = 2; at < args.size(); ++at) {
     if (args[at] == "read-only") {
       is_read_only = true;
+    } else if (args[at] == "root-squash") {
+      is_squashed = true;
     } else if (args[at] == "expires" && expires_s == 0 && ++at < args.size()) {
       TRY(expires_s, parse_expiry(args[at]));
     } else {
@@ -67,6 +70,7 @@ Parsed parse_authorize(Session&, Args args) {
   return request(op::volume_authorize, {{"volname", args[0]},
                                         {"name", args[1]},
                                         {"is_read_only", is_read_only},
+                                        {"squashes_root", is_squashed},
                                         {"expires_s", expires_s}});
 }
 
@@ -116,6 +120,11 @@ Output show_pool_secure(const Exchange& exchange) {
   return exchange.xml ? document(exchange.reply, std::move(body)) : success(out);
 }
 
+/// A glusterd of an earlier release does not send this member.
+bool squashes_root(const Json& grant) {
+  return grant.contains("squashes_root") && flag(grant, "squashes_root");
+}
+
 void describe_grant(Element& element, const Json& grant) {
   const std::int64_t expires_s = number(grant, "expires_s");
   element.add("name", text(grant, "name"));
@@ -124,6 +133,7 @@ void describe_grant(Element& element, const Json& grant) {
   element.add("created", number(grant, "created_s"));
   element.add("expires", expires_s == 0 ? "N/A" : std::to_string(expires_s), JsonType::number);
   element.add("expired", flag(grant, "has_expired"));
+  element.add("rootSquash", squashes_root(grant));
 }
 
 /// The shell usually creates the file of a redirection readable for all users.
@@ -133,11 +143,29 @@ bool make_output_private() {
          ::fchmod(STDOUT_FILENO, status.st_mode & S_IRWXU) == 0;
 }
 
+/// A glusterd of an earlier release ignores the request for squashing. Its credential is withheld,
+/// so nobody can use the grant that it has added.
+Output refuse_unsquashed(const Exchange& exchange) {
+  const Json& grant = object(exchange.reply.data, "grant");
+  const Reply refusal{
+      .op_ret = -1,
+      .op_errno = cli_protocol::op_errno::not_supported,
+      .op_errstr = fmt::format(
+          "glusterd runs an earlier release, which does not know root-squash. Restart glusterd, "
+          "remove the unused grant with 'gluster volume revoke {} {} key {}', and try again",
+          text(exchange.request.args, "volname"), text(grant, "name"), text(grant, "key"))};
+  return show_access_change(
+      {exchange.request, refusal, exchange.xml, exchange.is_for_terminal, exchange.json},
+      "volume authorize");
+}
+
 Output show_authorize(const Exchange& exchange) {
   if (exchange.failed()) return show_access_change(exchange, "volume authorize");
   const std::string& credential = text(exchange.reply.data, "credential");
   Element body("volAuthorize");
   const Json& grant = object(exchange.reply.data, "grant");
+  if (squashes_root(exchange.request.args) && !squashes_root(grant))
+    return refuse_unsquashed(exchange);
   describe_grant(body, grant);
   body.add("credential", credential);
   Output output = with_access_notes(
@@ -156,9 +184,9 @@ Output show_revoke(const Exchange& exchange) {
 
 Output show_grants(const Exchange& exchange) {
   if (exchange.failed()) return show_access_change(exchange, "volume grants");
-  constexpr auto row = "{:<19} {:<13} {:<11} {:<20} {}{}\n";
+  constexpr auto row = "{:<19} {:<13} {:<11} {:<20} {}{}{}\n";
   Element body("volGrants", {"grant"});
-  std::string out = fmt::format(row, "NAME", "KEY", "ACCESS", "CREATED", "EXPIRES", "");
+  std::string out = fmt::format(row, "NAME", "KEY", "ACCESS", "CREATED", "EXPIRES", "", "");
   for (const Json& grant : list(exchange.reply.data, "grants")) {
     describe_grant(body.group("grant"), grant);
     const std::int64_t expires_s = number(grant, "expires_s");
@@ -166,7 +194,8 @@ Output show_grants(const Exchange& exchange) {
                        flag(grant, "is_read_only") ? "read-only" : "read-write",
                        units::local_time_text(number(grant, "created_s")),
                        expires_s == 0 ? "never" : units::local_time_text(expires_s),
-                       flag(grant, "has_expired") ? " (expired)" : "");
+                       flag(grant, "has_expired") ? " (expired)" : "",
+                       squashes_root(grant) ? " (root-squash)" : "");
   }
   return exchange.xml ? document(exchange.reply, std::move(body)) : success(out);
 }

@@ -19,6 +19,7 @@ struct Grant {
   bool is_read_only = false;
   std::int64_t created_s = 0;  ///< Seconds since 1970.
   std::int64_t expires_s = 0;  ///< 0 means never.
+  bool squashes_root = false;
 
   /// The part of the digest by which administrators name the key.
   std::string id() const { return key.substr(0, 12); }

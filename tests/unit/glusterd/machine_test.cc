@@ -161,6 +161,11 @@ TEST(PoolVersion, OnlyNamesThatAreNotUtf8NeedVersion3) {
   EXPECT_EQ(required_pool_version(SwitchQuota{}), 2u);
 }
 
+TEST(PoolVersion, OnlyAGrantThatSquashesRootNeedsVersion7) {
+  EXPECT_EQ(required_pool_version(AddGrant{"dist", {.name = "web"}}), 6u);
+  EXPECT_EQ(required_pool_version(AddGrant{"dist", {.name = "web", .squashes_root = true}}), 7u);
+}
+
 // A node that accepted more would apply a logged command that its older peers have refused.
 TEST(PoolVersion, CommittedValuesKeepTheNotationsOfEarlierReleases) {
   ClusterState state = two_volumes();

@@ -457,6 +457,9 @@ Result<Void> BrickDelegations::grant(const Call& call, const Lease& op, HolderId
     return options_.grant == "write" || (options_.grant == "read" && !is_write);
   };
   if (!is_allowed()) return raise(Errno::again, "the volume's options rule it out");
+  // The holder of a delegation checks permissions itself, and does not know that it is squashed.
+  if (const ClientLink* link = ClientLink::of(call.client); link && link->squashes_root)
+    return raise(Errno::again, "the client's grant squashes root");
   if (leases_.grace_end() > lane().now()) return raise(Errno::again, "the brick has just started");
   Holder* holder = table_.find(sender);
   Delegation* delegation = holder ? table_.add(*holder, id) : nullptr;

@@ -21,7 +21,8 @@ Result<Server::Admitted> Server::admit(const Applicant& applicant, bool has_pass
     TRY(const admission::Right right, rules_.right_of(applicant.key, lane().wall_time().sec));
     const bool has_grant = right != admission::Right::node;
     const bool may_write = right == admission::Right::write && !options_.are_grants_read_only;
-    return Admitted{"credential", has_grant, has_grant && !may_write};
+    return Admitted{"credential", has_grant, has_grant && !may_write,
+                    rules_.keys.at(applicant.key).squashes_root};
   }
   if (applicant.certified_name) return Admitted{"certificate"};
   // The password alone proves nothing, because it has crossed the network before.
@@ -36,6 +37,7 @@ Result<Void> Server::admit(Connection& connection, Session& session) const {
   session.proof = admitted.proof;
   session.has_grant = admitted.has_grant;
   session.link->is_read_only = admitted.is_read_only;
+  session.link->squashes_root = admitted.squashes_root;
   return Void{};
 }
 

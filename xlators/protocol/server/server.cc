@@ -231,7 +231,8 @@ void Server::check_sessions_again() {
 
 void Server::map_identity(Session& session, Call& call) {
   if (options_.manage_gids) groups_.set_groups(call, options_.gid_timeout);
-  const bool is_squashed = must_squash(options_, session.is_trusted, call.pid);
+  const bool is_squashed =
+      session.link->squashes_root || must_squash(options_, session.is_trusted, call.pid);
   if (is_squashed) squash(options_, call);
   // The client's kernel has checked another identity than the one that counts here.
   if (is_squashed || options_.manage_gids) call.time_flags &= ~caller_flags::privileges;

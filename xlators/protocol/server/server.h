@@ -123,7 +123,7 @@ class Server final : public Xlator,
  private:
   struct Admitted {
     std::string_view proof;
-    bool has_grant = false, is_read_only = false;
+    bool has_grant = false, is_read_only = false, squashes_root = false;
   };
   /// The one decision by the pool's rules. The auth options can restrict it further.
   /// errors  the refusals of protocol/credentials/admission.h

@@ -38,8 +38,9 @@ class GrantsTest : public PairTest {
   }
   void TearDown() override { std::filesystem::remove_all(directory); }
 
-  GraphSpec brick_spec(admission::Right right) const {
-    const admission::Rules rules{admission::Mode::secured, {{client_key, {right}}}};
+  GraphSpec brick_spec(admission::Right right, bool squashes_root = false) const {
+    const admission::Rules rules{admission::Mode::secured,
+                                 {{client_key, {right, 0, squashes_root}}}};
     return {{"posix",
              "storage/posix",
              {{"directory", root}, {"health-check-interval", "0"}, {"reserve", "0"}},
@@ -57,6 +58,8 @@ class GrantsTest : public PairTest {
               {"auth.addr./b1.allow", "*"},
               {"auth.login./b1.allow", "user"},
               {"auth.login.user.password", "secret"},
+              {"anonuid", "700"},
+              {"anongid", "800"},
               {"credential", directory + server_credential},
               {"admission", rules.encode()}},
              {brick_path}}};
@@ -268,12 +271,43 @@ TEST_P(GrantsTest, AnEntryLockIsReleasedAlthoughTheGrantHasChanged) {
   });
 }
 
+TEST_P(GrantsTest, AGrantSquashesOnlyRootAndTakesEffectOnAConnectedClient) {
+  with_real_brick([&] {
+    using Owner = std::pair<std::uint32_t, std::uint32_t>;
+    int count = 0;
+    const auto owner_for = [&](std::uint32_t id, std::int32_t pid) {
+      Mkdir mkdir{.loc = Loc::of(client->inodes().root(), std::to_string(++count)), .mode = 0755};
+      mkdir.xdata.set_gfid(keys::gfid_req, lane.new_gfid());
+      const Iatt made = send(mkdir, {.uid = id, .gid = id, .pid = pid}).value().stat;
+      return Owner(made.uid, made.gid);
+    };
+    EXPECT_EQ(owner_for(0, 100), Owner(0, 0));
+    ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::write, true)));
+    for (const std::int32_t pid : {100, pids::no_root_squash, pids::self_heal})
+      EXPECT_EQ(owner_for(0, pid), Owner(700, 800)) << pid;
+    EXPECT_EQ(owner_for(5, 100), Owner(5, 5));
+    ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::write)));
+    EXPECT_EQ(owner_for(0, 100), Owner(0, 0));
+  });
+}
+
 TEST_P(GrantsTest, TheCredentialOfAClientCannotServe) {
   server_credential = "/web.pem";
   with_real_brick([&] {
     EXPECT_FALSE(send(Stat{.loc = Loc::of(client->inodes().root())}));
     EXPECT_EQ(count<AuthFailed>(), 1);
   });
+}
+
+// Earlier releases refuse a right above 2.
+TEST(AdmissionRules, RootSquashIsEncodedInTheRight) {
+  const admission::Rules rules = admission::Rules::decode("2,ab:1:0,cd:5:0,ef:6:0").value();
+  EXPECT_FALSE(rules.keys.at("ab").squashes_root);
+  EXPECT_TRUE(rules.keys.at("cd").squashes_root && rules.keys.at("ef").squashes_root);
+  EXPECT_EQ(rules.keys.at("cd").right, admission::Right::write);
+  EXPECT_EQ(rules.keys.at("ef").right, admission::Right::read);
+  for (const char* text : {"2,ab:4:0", "2,ab:7:0", "2,ab:9:0"})
+    EXPECT_FALSE(admission::Rules::decode(text)) << text;
 }
 
 TEST(AdmissionRules, MalformedTextsAreRefused) {
