@@ -46,6 +46,8 @@ Result<bool> set_directory(Settings& settings, const std::string& key, const std
                         : key == "logging-directory" ? &settings.log_directory
                         : key == "cluster-test-mode" ? &settings.log_directory
                         : key == "glusterd-sockfile" ? &settings.socket_path
+                        : key == "groups-directory"  ? &settings.groups_directory
+                        : key == "hooks-directory"   ? &settings.hooks_directory
                                                      : nullptr;
   if (target == nullptr) return false;
   TRY(*target, directory_value(key, value));

@@ -9,6 +9,7 @@
 
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
+#include "protocol/cli_protocol.h"
 #include "protocol/mount/getspec_keys.h"
 #include "rpc/tls/tls.h"
 #include "volfiles/volfile_names.h"
@@ -50,6 +51,15 @@ void describe_pool(const ClusterState& state, const std::string& key, Dict& xdat
   if ((record != nullptr && record->volume.status == VolumeStatus::started) ||
       (snapshot != nullptr && is_active(state, *snapshot)))
     xdata.set_int(getspec_keys::is_started, 1);
+}
+
+/// Makes the graph ask for the ports of the pool's bricks at `port`, on which all nodes listen.
+void set_management_port(Volfile& volfile, std::uint16_t port) {
+  const std::set<std::string> foreign = foreign_leaves(volfile);
+  for (VolumeBlock& block : volfile.volumes)
+    if (block.type == "protocol/server" ||
+        (block.type == "protocol/client" && !foreign.contains(block.name)))
+      block.set("management-port", std::to_string(port));
 }
 
 }  // namespace
@@ -100,12 +110,16 @@ Spec HandshakeProgram::volfile_for(Connection& connection, const std::string& ke
   const Result<PoolAccess::Caller> caller = access_.admit(connection.transport());
   if (!caller) return std::unexpected(static_cast<std::int32_t>(caller.error().code));
   Spec spec = find_volfile(key, caller->is_root_here, op_versions);
-  if (!spec || !access_.credential()) return spec;
+  // Other hosts may reach this node through a translation of the usual port.
+  const bool needs_port =
+      caller->is_root_here && settings_.listen_port != cli_protocol::management_port;
+  if (!spec || (!access_.credential() && !needs_port)) return spec;
   Result<Volfile> volfile = parse_volfile(*spec, key);
   if (!volfile) {
     Log("management").error("cannot serve a damaged volfile: {}", describe(volfile.error()));
     return std::unexpected(EINVAL);
   }
+  if (needs_port) set_management_port(*volfile, settings_.listen_port);
   access_.equip(*volfile, access_.volume_of(key), *caller);
   return print_volfile(*volfile);
 }

@@ -21,17 +21,6 @@ bool refuses_changes(const VolumeBlock& block) {
   return block.type == "features/read-only" && value != nullptr && parse_boolean(*value) == true;
 }
 
-/// The leaves that lead out of the pool: to a thin arbiter, or to a secondary volume.
-std::set<std::string> foreign_leaves(const Volfile& volfile) {
-  std::set<std::string> names;
-  for (const VolumeBlock& block : volfile.volumes) {
-    if (block.option("thin-arbiter") != nullptr) names.insert(block.subvolumes.back());
-    if (block.type == "features/georep")
-      names.insert(block.subvolumes.begin() + 1, block.subvolumes.end());
-  }
-  return names;
-}
-
 /// The bricks refuse changes anyway, but a client's caches would first acknowledge them.
 void add_read_only_layer(Volfile& volfile) {
   VolumeBlock& top = volfile.volumes.back();
@@ -42,6 +31,16 @@ void add_read_only_layer(Volfile& volfile) {
 }
 
 }  // namespace
+
+std::set<std::string> foreign_leaves(const Volfile& volfile) {
+  std::set<std::string> names;
+  for (const VolumeBlock& block : volfile.volumes) {
+    if (block.option("thin-arbiter") != nullptr) names.insert(block.subvolumes.back());
+    if (block.type == "features/georep")
+      names.insert(block.subvolumes.begin() + 1, block.subvolumes.end());
+  }
+  return names;
+}
 
 Result<PoolAccess::Caller> PoolAccess::admit(const Transport& transport) const {
   const PeerAddress& peer = transport.peer();

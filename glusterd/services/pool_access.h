@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "glusterd/pool/pool.h"
@@ -11,6 +12,9 @@
 #include "volfiles/volfile.h"
 
 namespace ashlar::glusterd {
+
+/// The leaves that lead out of the pool: to a thin arbiter, or to a secondary volume.
+std::set<std::string> foreign_leaves(const Volfile& volfile);
 
 class PoolAccess final : public Component {
  public:

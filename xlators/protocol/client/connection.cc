@@ -23,7 +23,6 @@
 namespace ashlar::client {
 namespace {
 
-constexpr std::uint16_t glusterd_port = 24007;
 constexpr std::int64_t op_version = 100000;  // of GlusterFS 10
 constexpr std::string_view client_version = "10.3";
 constexpr Nanos handshake_time = std::chrono::seconds(lag::default_ping_timeout_s);
@@ -249,8 +248,8 @@ Result<Endpoint> ProtocolClient::ask_any_glusterd() {
     hosts.emplace_back(host.begin(), host.end());
   const std::size_t first = searches_++;
   for (std::size_t tried = 1;; ++tried) {
-    Result<Endpoint> found =
-        ask_glusterd(Endpoint::tcp(hosts[(first + tried - 1) % hosts.size()], glusterd_port));
+    Result<Endpoint> found = ask_glusterd(
+        Endpoint::tcp(hosts[(first + tried - 1) % hosts.size()], options_.management_port));
     if (found || tried == hosts.size() || this_fiber::stopping()) return found;
   }
 }

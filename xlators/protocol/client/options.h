@@ -15,6 +15,7 @@ struct Options {
   std::string other_hosts;
   std::string remote_subvolume;
   std::uint16_t remote_port = 0;
+  std::uint16_t management_port = 24007;
   std::string connect_path;
   std::string transport_type = "tcp";
   std::string address_family = "inet";
@@ -47,7 +48,8 @@ struct Options {
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
       key("remote-subvolume", &Options::remote_subvolume, "Path of the brick on its host"),
-      key("remote-port", &Options::remote_port, "Port of the brick; 0: ask glusterd at port 24007"),
+      key("remote-port", &Options::remote_port, "Port of the brick; 0: ask glusterd"),
+      key("management-port", &Options::management_port, "Port of glusterd on the brick's host"),
       key("transport.socket.connect-path", &Options::connect_path, "Path of a unix socket")
           .also("connect-path"),
       key("transport-type", &Options::transport_type, "tcp, rdma or unix"),

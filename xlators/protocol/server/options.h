@@ -41,6 +41,7 @@ struct Options {
   std::uint32_t inode_lru_limit = 16384;
   std::string qos_rules;
   std::string relay_peers;
+  std::uint16_t management_port = 24007;
   std::string partner, partner_name, pair_id;
   Seconds partner_timeout{lag::default_ping_timeout_s};
   std::string generation;
@@ -101,6 +102,7 @@ struct Options {
       key("inode-lru-limit", &Options::inode_lru_limit, "Unreferenced inodes that are kept")
           .range(0, 1048576),
       key("ashlar.qos-rules", &Options::qos_rules, "Limits for clients and users"),
+      key("management-port", &Options::management_port, "Port of glusterd on the peers' hosts"),
       key("ashlar.relay-peers", &Options::relay_peers,
           "The other data bricks of the replica set, as POSITION=HOST:PATH with commas between"),
       key("ashlar.partner", &Options::partner, "HOST:PATH of the other brick of a replica 2 set"),

@@ -155,6 +155,7 @@ PeerLink::Settings Server::link_settings() const {
     links.transport.local_port = TransportOptions::LocalPort::privileged;
   if (options_.transport_type == "sim") links.sim_name = options_.sim_name;
   links.is_rdma = options_.transport_type == "rdma";
+  links.management_port = options_.management_port;
   return links;
 }
 

@@ -16,7 +16,6 @@
 namespace ashlar::server {
 namespace {
 
-constexpr std::uint16_t portmap_port = 24007;
 constexpr Nanos login_time = std::chrono::seconds(10);
 
 Split after_error_number(std::span<const std::byte>) { return Split::at(4); }
@@ -107,8 +106,8 @@ Result<std::uint16_t> PeerLink::ask_for_port() {
   TransportOptions to_glusterd = settings_.transport;
   if (!to_glusterd.tls || !to_glusterd.tls->is_credential())
     to_glusterd.tls = management_credentials();
-  TRY_VOID(with_connection(lane_, Endpoint::tcp(peer_.host, portmap_port), to_glusterd, {},
-                           "relay-portmap", query));
+  TRY_VOID(with_connection(lane_, Endpoint::tcp(peer_.host, settings_.management_port), to_glusterd,
+                           {}, "relay-portmap", query));
   return port;
 }
 

@@ -34,6 +34,7 @@ class PeerLink {
     TransportOptions transport;
     std::string sim_name;  ///< This brick's name in a simulated network; else empty.
     bool is_rdma = false;
+    std::uint16_t management_port = 24007;
   };
   /// Follows the state of a link. The functions must not suspend.
   struct Watcher {
