@@ -49,9 +49,21 @@ class Scripts(unittest.TestCase):
         self.assertRegex(output, message)
         self.assertEqual(calls, "")
 
-    def test_the_demo_names_a_missing_privilege(self):
-        self.assert_refused_at_once(CAUSE, *UNPRIVILEGED, "tools/demo", "--dir", "demo")
+    def test_the_demo_names_a_missing_privilege_and_chooses_another_form(self):
+        self.replace("tools/build", "exit 9")
+        self.replace("bin/setfattr")
+        output, _ = self.call(1, *UNPRIVILEGED, "tools/demo", "--dir", "demo", "--from-source")
+        self.assertRegex(output, f"The demo .*(through S3|in a user namespace).* because:\n.*{CAUSE}")
         self.assertFalse((self.tree / "demo").exists())
+
+    def test_the_demo_tells_an_ordinary_user_what_root_must_run(self):
+        self.replace("tools/check-machine", '[[ $2 != root ]]')
+        self.replace("bin/dpkg-query", "echo installed 0.5.0")
+        for program in ("dirname", "realpath", "sed", "sort", "uniq"):
+            (self.tree / "bin" / program).symlink_to(shutil.which(program))
+        output, calls = self.call(1, "env", f"PATH={self.tree}/bin", "tools/demo", "--dir", "demo")
+        self.assertRegex(output, "missing: curl .*; root must run '.*/tools/install-deps --demo'")
+        self.assertNotIn("install-deps", calls)
 
     def test_the_demo_refuses_an_image_without_programs(self):
         self.assert_refused_at_once("tools has no .*glusterd; give", "tools/demo", "--dir", "demo", "--image", "tools")
