@@ -72,8 +72,11 @@ std::optional<OptionMap> brick_delegation_options(const XlatorSpec&, const Graph
     return one.type.starts_with("user/") || one.type == "debug/error-gen";
   });
   const bool may_read = !is_switched_off("delegations", spec) && !has_unknown_xlator;
+  // Under a write delegation, a client would acknowledge symbolic links that the brick refuses.
+  const auto form = storage->options.find("xattr-form");
   // A volfile that is written by hand can enable quota without features/marker.
   const bool may_write =
+      (form == storage->options.end() || form->second != "user") &&
       !is_switched_off("write-delegations", spec) &&
       !is_changed(spec, *find_option("features.quota"), "features/quota", "server-quota");
   const char* granted = may_write ? "write" : "read";

@@ -8,7 +8,7 @@ core_sources = files(
   'processor_wait.cc', 'real_lane.cc', 'record_file.cc', 'result.cc', 'sim_lane.cc', 'sync.cc', 'wire_errno.cc',
   'network_transfers.cc', 'real_lane_threads.cc', 'report.cc',
   'xlator.cc',
-  'xfs_xattrs.cc',
+  'brick_xattrs.cc', 'xfs_xattrs.cc',
   'name_text.cc', 'units.cc', 'units_time.cc', 'files.cc', 'exit_cause.cc', 'reached.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,

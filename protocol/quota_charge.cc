@@ -2,7 +2,6 @@
 #include "protocol/quota_charge.h"
 
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -131,20 +130,17 @@ struct FileXattrs {
 };
 
 /// If the xattrs cannot be listed, it still reads those that have fixed names.
-FileXattrs read_file_xattrs(const std::string& path) {
+FileXattrs read_file_xattrs(BrickXattrs access, const std::string& path) {
   FileXattrs xattrs;
-  Result<std::string> listed = read_sized(
-      [&](char* buffer, std::size_t size) { return ::llistxattr(path.c_str(), buffer, size); });
+  Result<std::vector<std::string>> listed = access.list(path);
   if (!listed) {
     xattrs.error = listed.error().code;
-    listed = std::string();
+    listed.emplace();
     for (const std::string_view name :
          {keys::dht_linkto.text, shard_block_xattr, shard_size_xattr, disperse_keys::config.text})
-      listed->append(name).push_back('\0');
+      listed->emplace_back(name);
   }
-  const std::string& names = *listed;
-  for (std::size_t at = 0; at < names.size(); at = names.find('\0', at) + 1) {
-    const char* const name = names.c_str() + at;
+  for (const std::string& name : *listed) {
     const std::string_view view(name);
     if (view.starts_with(pgfid_prefix))
       if (const std::optional<Gfid> parent = Gfid::parse(view.substr(pgfid_prefix.size())))
@@ -152,7 +148,7 @@ FileXattrs read_file_xattrs(const std::string& path) {
     const bool is_reference = view.starts_with(gfid2path_prefix);
     if (!is_reference && !is_relevant(view)) continue;
     Result<std::string> value = read_sized([&](char* buffer, std::size_t size) {
-      return ::lgetxattr(path.c_str(), name, buffer, size);
+      return access.get(path, name.c_str(), buffer, size);
     });
     if (value && is_reference)
       xattrs.references.push_back(*std::move(value));
@@ -178,9 +174,10 @@ bool is_stale(const std::string& brick, const std::string& reference, const stru
   return errno == ENOENT || errno == ENOTDIR;
 }
 
-Result<Charge> read_file_charge(const std::string& brick, const std::string& path,
-                                const struct stat& file, std::vector<std::string>& unrecorded) {
-  FileXattrs xattrs = read_file_xattrs(path);
+Result<Charge> read_file_charge(BrickXattrs access, const std::string& brick,
+                                const std::string& path, const struct stat& file,
+                                std::vector<std::string>& unrecorded) {
+  FileXattrs xattrs = read_file_xattrs(access, path);
   if (xattrs.error == Errno::noent) return fail(Errno::noent);
   Charge charge{.mode = file.st_mode,
                 .uid = file.st_uid,
@@ -292,19 +289,19 @@ std::string handle_path(const std::string& brick, const Gfid& gfid) {
   return path;
 }
 
-Result<Charge> read_charge(const std::string& brick, const std::string& path) {
+Result<Charge> read_charge(BrickXattrs access, const std::string& brick, const std::string& path) {
   std::vector<std::string> unrecorded;
-  return read_charge(brick, path, unrecorded);
+  return read_charge(access, brick, path, unrecorded);
 }
 
-Result<Charge> read_charge(const std::string& brick, const std::string& path,
+Result<Charge> read_charge(BrickXattrs access, const std::string& brick, const std::string& path,
                            std::vector<std::string>& unrecorded) {
   struct stat file{};
   Result<Charge> charge = Charge{};
   if (::lstat(path.c_str(), &file) != 0)
     charge = fail(last_errno());
   else if (file.st_nlink > 1)  // a name and the handle
-    charge = read_file_charge(brick, path, file, unrecorded);
+    charge = read_file_charge(access, brick, path, file, unrecorded);
   else if (S_ISLNK(file.st_mode))
     charge = read_directory_handle(path);
   if (!charge && charge.error() == Errno::noent) return Charge{};

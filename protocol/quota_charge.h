@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "core/dict.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
@@ -82,8 +83,8 @@ std::string handle_path(const std::string& brick, const Gfid& gfid);
 ///             them. Those that the xattrs list, or that the file does not have, are removed
 /// errors      those of the file system, except that a missing object is not an error
 /// cost        1 syscall if it is missing, 2 for a directory, else 3 and 1 for each further xattr
-Result<Charge> read_charge(const std::string& brick, const std::string& path,
+Result<Charge> read_charge(BrickXattrs access, const std::string& brick, const std::string& path,
                            std::vector<std::string>& unrecorded);
-Result<Charge> read_charge(const std::string& brick, const std::string& path);
+Result<Charge> read_charge(BrickXattrs access, const std::string& brick, const std::string& path);
 
 }  // namespace ashlar::quota

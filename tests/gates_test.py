@@ -51,6 +51,13 @@ class Tidy(unittest.TestCase):
         self.assertEqual(problems("std::mutex m;", "xlators/storage/posix/io/x.h"), [])
         self.assertEqual(len(problems("std::thread t;", "xlators/storage/posix/io/x.h")), 1)
 
+    def test_finds_system_calls_for_xattrs(self):
+        for line in ("::getxattr(p, n, v, 1);", "x = fsetxattr(fd, n, v, 1, 0);", "if (listxattr(p, v, 1)) {}",
+                     "auto f = &::lremovexattr;", "syscall(SYS_fgetxattr, fd);", "syscall(getxattrat_number, fd);"):
+            self.assertEqual(len(problems(line)), 1, line)
+        self.assertEqual(problems("Result<Void> getxattr(int); file.getxattr(n); auto f = &Ops::getxattr;"), [])
+        self.assertEqual(problems("::getxattr(p, n, v, 1);", "core/brick_xattrs.cc"), [])
+
     def test_finds_includes_across_layers(self):
         self.assertEqual(problems('#include "core/x.h"\n#include "xlators/features/x/y/z.h"'), [])
         for header in ("glusterd/x.h", "xlators/features/y/y.h"):

@@ -95,6 +95,16 @@ COMMENT_OR_LITERAL = re.compile(
 )
 DIRECTIVE = re.compile(r"^[ \t]*#(?:.*\\\n)*.*", re.M)
 
+# A direct system call would miss the names of a brick whose xattrs have the user form.
+XATTR_CALL = re.compile(r"(?<![\w>])::[lf]?(get|set|list|remove)xattr\b|(?<![\w.>:&])[lf](get|set|list|remove)xattr\s*\("
+                        r"|(?<![\w.>:&])(?<!> )(get|set|list|remove)xattr\s*\("
+                        r"|\b(SYS_|__NR_)\w*xattr\w*|\b\w+xattrat\w*")
+MAY_CALL_XATTR = {
+    "core/brick_xattrs.cc": "it maps the names",
+    "xlators/storage/posix/backend/node.cc": "it applies StoredName to the calls that take a directory descriptor",
+    "client/recycle/": "gluster-recycle works on a mount",
+}
+
 
 def blank(match):
     return "\n".join([" " * len(line) for line in match.group().split("\n")])
@@ -182,6 +192,14 @@ def check_runtime(path, code):
             yield f"{path}:{line_number(code, found.start())}: {found.group()} blocks the lane; use core/sync.h"
 
 
+def check_xattr_calls(path, code):
+    if path.startswith(tuple(MAY_CALL_XATTR)):
+        return
+    for found in XATTR_CALL.finditer(code):
+        yield (f"{path}:{line_number(code, found.start())}: {found.group().strip(':( ')} bypasses the brick's form of "
+               "xattrs; use core/brick_xattrs.h")
+
+
 def check_lines(path, text):
     lines = text.split("\n")
     if text.count("\n") > FILE_LINES_MAX:
@@ -257,6 +275,7 @@ def violations(files, allowed_functions):
     for path, text in sources.items():
         yield from check_includes(path, text)
         yield from check_runtime(path, codes[path])
+        yield from check_xattr_calls(path, codes[path])
         yield from check_lines(path, text)
     yield from check_functions(codes, allowed_functions)
     for path in filter(is_product, files):

@@ -57,6 +57,7 @@ class BrickGraph {
     layer("storage/posix", [&](VolumeBlock& block) {
       block.set("directory", brick_.path);
       block.set("volume-id", volume_.id.text());
+      if (volume_.xattr_form == XattrForm::user) block.set("xattr-form", "user");
       if (needs_pgfid()) {
         block.set("update-link-count-parent", "on");
       }

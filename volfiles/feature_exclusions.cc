@@ -55,6 +55,7 @@ bool has_property(const VolumeFeatures& features, std::string_view name) {
   if (name == "undispersed")
     return has_type(volume, VolumeType::replicate) || has_type(volume, VolumeType::distribute);
   if (name == "rdma") return volume.transport == VolumeTransport::rdma;
+  if (name == "user-xattrs") return volume.xattr_form == XattrForm::user;
   if (name == "own-translator") return loads_own_translator(volume);
   check(name == "s3", "feature_exclusions.toml names only known properties and options");
   return features.has_s3_gateway;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/gfid.h"
+#include "core/xattr_form.h"
 
 namespace ashlar {
 
@@ -92,6 +93,8 @@ struct Volume {
   std::string leaf_prefix = {};
   /// The directories and rules of the storage classes, as classes::Policy encodes them.
   std::string class_policy = {};
+  /// The form of all its bricks. It is chosen when the volume is created.
+  XattrForm xattr_form = XattrForm::trusted;
 
   const std::string& subvolume_prefix() const { return leaf_prefix.empty() ? name : leaf_prefix; }
   bool is_snapshot() const { return !snapshot.empty(); }

@@ -113,11 +113,12 @@ bool is_claimed(Services& services, const Brick& brick) {
 namespace {
 
 /// Makes the peers prepare and claim their directories, and copies the properties that they report.
-Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id,
+Outcome<Void> claim_remote_directories(Services& services, const Volume& volume,
                                        std::vector<Brick>& bricks, bool force) {
   TRY(const std::vector<nlohmann::json> answers,
-      services.bricks.run_on_peers(brick_action::claim, Volume{.name = "", .id = volume_id}, bricks,
-                                   {{"force", force}}));
+      services.bricks.run_on_peers(
+          brick_action::claim, Volume{.name = "", .id = volume.id, .xattr_form = volume.xattr_form},
+          bricks, {{"force", force}}));
   std::size_t taken = 0;
   for (const nlohmann::json& answer : answers) {
     for (const nlohmann::json& text : list_in(answer, "bricks")) {
@@ -139,15 +140,16 @@ Outcome<Void> claim_remote_directories(Services& services, const Gfid& volume_id
 
 }  // namespace
 
-Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
+Outcome<Void> claim_directories(Services& services, const Volume& volume,
                                 std::vector<Brick>& bricks, bool force) {
   const std::string& directory = services.settings.working_directory;
   const auto is_local = [&](const Brick& brick) { return services.bricks.is_local(brick); };
   for (Brick& brick : bricks | std::views::filter(is_local))
-    TRY_VOID(offload([&] { return prepare_brick(brick, directory, force); }));
+    TRY_VOID(offload([&] { return prepare_brick(brick, volume.xattr_form, directory, force); }));
   for (const Brick& brick : bricks | std::views::filter(is_local))
-    TRY_VOID(offload([&] { return claim_brick_directory(brick, volume_id, force); }));
-  return claim_remote_directories(services, volume_id, bricks, force);
+    TRY_VOID(
+        offload([&] { return claim_brick_directory(brick, volume.id, volume.xattr_form, force); }));
+  return claim_remote_directories(services, volume, bricks, force);
 }
 
 }  // namespace ashlar::glusterd

@@ -37,9 +37,9 @@ nlohmann::json with_warning(nlohmann::json done, const std::string& text);
 bool is_claimed(Services& services, const Brick& brick);
 
 /// Validates the directories on their nodes, creates missing ones, fills in their properties, and
-/// sets the volume's id on them. Suspends.
+/// sets the volume's id on them, in the volume's form. Suspends.
 /// force  also accept directories of another volume, mount points and the root file system
-Outcome<Void> claim_directories(Services& services, const Gfid& volume_id,
+Outcome<Void> claim_directories(Services& services, const Volume& volume,
                                 std::vector<Brick>& bricks, bool force);
 
 /// The directories on this node that a rollback must not release: the bricks of `volume`, and the

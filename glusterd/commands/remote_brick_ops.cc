@@ -42,7 +42,8 @@ Outcome<Json> claim(Services& services, RemoteBrickOp& remote_op) {
   const Gfid id = remote_op.volume.id;
   CreationJournal& journal = services.journal;
   TRY_VOID(or_refuse(offload([&] { return journal.begin(id, remote_op.bricks); })));
-  if (const auto claimed = claim_directories(services, id, remote_op.bricks, remote_op.force);
+  if (const auto claimed =
+          claim_directories(services, remote_op.volume, remote_op.bricks, remote_op.force);
       !claimed) {
     const std::vector<Brick> own = directories_in_use(services, remote_op.volume);
     offload([&] { journal.undo(id, remote_op.bricks, own); });

@@ -1,6 +1,5 @@
 // Doctor checks of local bricks: processes, directories, xattr support and pending heals.
 #include <fmt/format.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <optional>
@@ -66,9 +65,11 @@ Result<bool> has_found_files(const Brick& brick) {
   const Result<std::vector<std::string>> names = list_directory(directory);
   if (!names && names.error() == Errno::notdir) return false;
   if (!names) return std::unexpected(names.error());
+  if (names->empty()) return false;
+  TRY(const BrickXattrs xattrs, BrickXattrs::of_root(brick.path));
   const std::string label(fsck::found_as_xattr.text);
   for (const std::string& name : *names) {
-    if (::lgetxattr((directory + name).c_str(), label.c_str(), nullptr, 0) >= 0) return true;
+    if (xattrs.get(directory + name, label.c_str(), nullptr, 0) >= 0) return true;
     if (const Errno code = last_errno(); code != Errno::nodata && code != Errno::noent)
       return fail(code);
   }
@@ -127,8 +128,16 @@ bool check_directory(const Volume& volume, const Brick& brick, Findings& finding
   return false;
 }
 
-void check_attributes(const Brick& brick, Findings& findings) {
-  const Outcome<Void> xattrs = offload([&] { return check_xattrs(brick); });
+void check_attributes(const Volume& volume, const Brick& brick, Findings& findings) {
+  if (volume.xattr_form == XattrForm::user &&
+      !offload([&] { return has_private_ancestor(brick.path); }))
+    findings.problem(
+        "attributes",
+        fmt::format("local users can reach brick {}, and can change the user.* xattrs in which it "
+                    "keeps the state of their files",
+                    brick_name(brick)),
+        "Give a directory above the brick to root, and set its mode to 700");
+  const Outcome<Void> xattrs = offload([&] { return check_xattrs(brick, volume.xattr_form); });
   if (xattrs) return;
   findings.problem("attributes", xattrs.error().text,
                    "Use XFS or ext4 for bricks, mounted for writing; glusterd runs as root");
@@ -210,7 +219,7 @@ void check_bricks(Services& services, const NodeFacts& facts, Findings& findings
     }
     const bool has_directory = check_directory(*volume, *brick, findings);
     if (has_directory) {
-      check_attributes(*brick, findings);
+      check_attributes(*volume, *brick, findings);
       check_file_system(*volume, *brick, findings);
       check_set_aside(*brick, findings);
     }

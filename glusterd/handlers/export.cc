@@ -114,6 +114,16 @@ Outcome<Void> check_no_rebalance(Services& services, const ClusterState& state) 
   return Void{};
 }
 
+Outcome<Void> check_xattr_forms(const ClusterState& state) {
+  for (const auto& [name, record] : state.volumes)
+    if (record.volume.xattr_form == XattrForm::user)
+      return refuse(fmt::format(
+          "the bricks of volume {} have user.* xattrs, which GlusterFS cannot read. Copy its files "
+          "to a volume whose servers have CAP_SYS_ADMIN, and delete it",
+          name));
+  return Void{};
+}
+
 Outcome<Json> export_classic(Services& services, const Fields& fields) {
   TRY(const std::string given, fields.text("directory"));
   ClusterState state = services.cluster.state();
@@ -126,6 +136,7 @@ Outcome<Json> export_classic(Services& services, const Fields& fields) {
     return refuse(
         "GlusterFS cannot enforce grants, and would admit every client. Run 'gluster pool secure "
         "off' and revoke all grants first");
+  TRY_VOID(check_xattr_forms(state));
   TRY_VOID(check_no_rebalance(services, state));
   TRY(const std::vector<std::string> with_classes, drop_classes(state));
   for (const std::string& name : with_classes) services.rebalances.class_runs.stop(name);

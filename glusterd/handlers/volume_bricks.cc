@@ -134,7 +134,7 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before.id, command.bricks, force));
+    TRY_VOID(claim_directories(services, before, command.bricks, force));
     if (is_raise) {
       TRY_VOID(set_dirty(services, before, command.bricks));
       TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, command.bricks));
@@ -444,7 +444,7 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
   std::vector<Brick> target = {command.target};
   TRY_VOID(check_bricks_encrypted(services, before, target));
   const auto exchange = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before.id, target, true));
+    TRY_VOID(claim_directories(services, before, target, true));
     command.target = target.front();
     // Stop the old brick first. It has the same client name as the new one, so self-heal would
     // clear the blame as long as it can reach the old brick.

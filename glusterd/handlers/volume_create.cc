@@ -7,6 +7,7 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
+#include "glusterd/state/pool_version.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -59,7 +60,7 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
 Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force,
                           const FileImport& files) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
-  TRY_VOID(claim_directories(services, command.volume.id, command.volume.bricks, force));
+  TRY_VOID(claim_directories(services, command.volume, command.volume.bricks, force));
   if (!files.empty_replicas.empty()) {
     TRY(const ClusterState next, services.cluster.preview(command));
     TRY_VOID(
@@ -67,6 +68,15 @@ Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force,
   }
   TRY_VOID(services.cluster.commit(command));
   return Void{};
+}
+
+std::string warning_of_user_form(const FileImport& files) {
+  if (files.needs_user_form.empty()) return "";
+  return fmt::format(
+      "{}, so the bricks use user.* xattrs. This volume cannot store symbolic links, devices, "
+      "pipes "
+      "or sockets, and the directory above each brick must keep the mode 700",
+      files.needs_user_form);
 }
 
 Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
@@ -80,12 +90,17 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY(const FileImport files,
       check_existing_files(services.bricks, next.find(command.volume.name)->volume,
                            command.volume.bricks));
+  if (!files.needs_user_form.empty()) {
+    command.volume.xattr_form = XattrForm::user;
+    TRY_VOID(check_pool_version(services.cluster.state(), command));
+  }
   const Volume before{.name = command.volume.name, .id = command.volume.id};
   TRY_VOID(journaled(services, before, command.volume.bricks,
                      [&] { return make_volume(services, command, force, files); }));
   services.hooks.after("create", {"--volname=" + command.volume.name});
   nlohmann::json reply = warning_of_thin_arbiter(services, command.volume, command.volume.bricks);
   reply.update({{"volname", command.volume.name}, {"id", command.volume.id.text()}});
+  reply = with_warning(std::move(reply), warning_of_user_form(files));
   return with_warning(std::move(reply), files.warning);
 }
 

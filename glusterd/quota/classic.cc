@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <cstring>
@@ -36,6 +35,7 @@ std::optional<std::string> path_on(const Brick& brick, const QuotaLimit& limit) 
 
 /// The bytes that Ashlar would count below `path`. Files that vanish during the walk are skipped.
 Result<std::int64_t> bytes_below(const Brick& brick, const std::string& path) {
+  TRY(const BrickXattrs xattrs, BrickXattrs::of_root(brick.path));
   quota::Usage sum;
   std::set<ino_t> linked;
   std::error_code error;
@@ -46,7 +46,7 @@ Result<std::int64_t> bytes_below(const Brick& brick, const std::string& path) {
     struct stat file{};
     if (::lstat(at->path().c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
     if (file.st_nlink > 2 && !linked.insert(file.st_ino).second) continue;
-    TRY(const quota::Charge charge, quota::read_charge(brick.path, at->path()));
+    TRY(const quota::Charge charge, quota::read_charge(xattrs, brick.path, at->path()));
     sum += charge.usage();
   }
   if (error) return fail(static_cast<Errno>(error.value()), "glusterd", "cannot walk " + path);
@@ -70,8 +70,9 @@ Result<std::optional<QuotaWarning>> warning_for(const Volume& volume,
     if (!path) continue;
     name = *path;
     std::string value(16, '\0');
-    if (::lgetxattr((brick->path + name).c_str(), limit_xattr(volume, false).c_str(), value.data(),
-                    value.size()) > 0)
+    if (BrickXattrs(volume.xattr_form)
+            .get(brick->path + name, limit_xattr(volume, false).c_str(), value.data(),
+                 value.size()) > 0)
       hard = static_cast<std::int64_t>(quota::leading_number(value));
     TRY(const std::int64_t here, bytes_below(*brick, name));
     bytes += static_cast<double>(here);

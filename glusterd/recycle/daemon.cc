@@ -1,12 +1,12 @@
 // Decides where the recycle daemon runs. It is a client without a mount point.
 #include <fmt/format.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "glusterd/recycle/recycle.h"
+#include "glusterd/services/brick_directory.h"
 #include "protocol/recycle.h"
 #include "volfiles/volume_options.h"
 
@@ -17,9 +17,8 @@ namespace {
 bool has_recycle_bin(const Brick& brick) {
   const std::string path = fmt::format("{}/{}", brick.path, recycle::root_name);
   return offload([&] {
-    Gfid gfid;
-    return ::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), gfid.bytes.size()) > 0 &&
-           recycle::is_bin(gfid);
+    const Gfid gfid = read_gfid_in(brick.path, path);
+    return !gfid.is_null() && recycle::is_bin(gfid);
   });
 }
 

@@ -45,8 +45,68 @@ std::string parent_of(const std::string& path) {
 
 std::string reason(int code) { return std::strerror(code); }
 
-bool has_xattr(const std::string& path, const char* name) {
-  return ::lgetxattr(path.c_str(), name, nullptr, 0) >= 0;
+bool has_xattr(XattrForm form, const std::string& path, const char* name) {
+  return BrickXattrs(form).get(path, name, nullptr, 0) >= 0;
+}
+
+bool has_xattr_in_any_form(const std::string& path, const char* name) {
+  return has_xattr(XattrForm::trusted, path, name) || has_xattr(XattrForm::user, path, name);
+}
+
+std::unexpected<CommandError> refuse_unreadable_id(const Brick& brick, int code) {
+  return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
+                            volume_id_xattr, brick.path, reason(code)));
+}
+
+std::unexpected<CommandError> refuse_without_sys_admin(const Brick& brick) {
+  return refuse(fmt::format(
+      "brick {}:{} needs trusted.* xattrs, like the other bricks of its volume, but glusterd lacks "
+      "CAP_SYS_ADMIN there. Run glusterd as root on the host or in a privileged container",
+      brick.host, brick.path));
+}
+
+/// Checks that this process can serve the form, and that the directory has never been a brick of
+/// the other form, whose blame and gfids would be overlooked.
+Outcome<Void> check_form(const Brick& brick, XattrForm form) {
+  if (form == XattrForm::trusted && !may_use_trusted_xattrs())
+    return refuse_without_sys_admin(brick);
+  if (form == XattrForm::user)
+    if (const Result<Void> able = check_user_form_capabilities(); !able)
+      return refuse(fmt::format("brick {}:{}: {}", brick.host, brick.path, able.error().detail));
+  const Result<std::optional<XattrForm>> found = read_xattr_form(brick.path);
+  if (!found && is_of_unknown_form(found.error())) return refuse(found.error().detail);
+  if (!found) return refuse_unreadable_id(brick, static_cast<int>(found.error().code));
+  if (*found == form) return Void{};
+  const XattrForm other = form == XattrForm::user ? XattrForm::trusted : XattrForm::user;
+  if (!*found &&
+      (has_xattr(form, brick.path, gfid_xattr) || !has_xattr(other, brick.path, gfid_xattr)))
+    return Void{};
+  return refuse(
+      fmt::format("{}:{} has been a brick with {}.* xattrs, but the volume has {}.* xattrs. Check "
+                  "which disk is "
+                  "mounted there, or give a new directory",
+                  brick.host, brick.path, name_of(other), name_of(form)));
+}
+
+/// Sets the mode 700 on the brick's parent, unless something else may depend on that directory.
+Outcome<Void> ensure_private_ancestor(const Brick& brick) {
+  if (has_private_ancestor(brick.path)) return Void{};
+  const std::string path = real_path_of(brick.path), parent = parent_of(path);
+  const Result<std::vector<std::string>> names = list_directory(parent);
+  const auto is_expected = [&](const std::string& name) {
+    return name == "lost+found" || name == path.substr(parent.size() + 1);
+  };
+  struct stat status{};
+  if (parent != "/" && names && std::ranges::all_of(*names, is_expected) &&
+      ::stat(parent.c_str(), &status) == 0 && status.st_uid == ::geteuid() &&
+      (status.st_mode & S_ISVTX) == 0 && ::chmod(parent.c_str(), S_IRWXU) == 0) {
+    Log("management").info("{} has the mode 700 now, to protect the brick in it", parent);
+    return Void{};
+  }
+  return refuse(fmt::format(
+      "brick {}:{} would have user.* xattrs, which the owner of a file can change, and local users "
+      "can reach it. Put it below a directory that belongs to root and has the mode 700",
+      brick.host, brick.path));
 }
 
 // The nearest directory upwards that is the root of a file system.
@@ -107,12 +167,27 @@ Outcome<Void> check_place(const Brick& brick) {
 
 Outcome<Void> check_unused(const Brick& brick) {
   for (std::string at = brick.path;; at = parent_of(at)) {
-    if (has_xattr(at, volume_id_xattr) || has_xattr(at, gfid_xattr)) {
+    if (has_xattr_in_any_form(at, volume_id_xattr) || has_xattr_in_any_form(at, gfid_xattr)) {
       return refuse(fmt::format("{}{} is already part of a volume",
                                 at == brick.path ? "" : "parent directory ", at));
     }
     if (at == "/") return Void{};
   }
+}
+
+/// Returns null after an error, which sets errno, and for a value of another size, which clears it.
+Gfid read_id(const std::string& root, const std::string& path, const char* name) {
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(root);
+  errno = xattrs ? 0 : static_cast<int>(xattrs.error().code);
+  Gfid id;
+  const ssize_t size = xattrs ? xattrs->get(path, name, id.bytes.data(), id.bytes.size()) : -1;
+  return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
+}
+
+Outcome<BrickXattrs> xattrs_of(const Brick& brick) {
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(brick.path);
+  if (!xattrs) return refuse(xattrs.error().detail);
+  return *xattrs;
 }
 
 bool is_inside(const std::string& path, const std::string& directory) {
@@ -122,10 +197,20 @@ bool is_inside(const std::string& path, const std::string& directory) {
 
 }  // namespace
 
-Gfid read_volume_id(const std::string& path) {
-  Gfid id;
-  const ssize_t size = ::lgetxattr(path.c_str(), volume_id_xattr, id.bytes.data(), id.bytes.size());
-  return size == static_cast<ssize_t>(id.bytes.size()) ? id : Gfid::null();
+Gfid read_volume_id(const std::string& path) { return read_id(path, path, volume_id_xattr); }
+
+Gfid read_gfid_in(const std::string& root, const std::string& path) {
+  return read_id(root, path, gfid_xattr);
+}
+
+bool has_private_ancestor(const std::string& path) {
+  for (std::string at = parent_of(real_path_of(path));; at = parent_of(at)) {
+    struct stat status{};
+    if (::stat(at.c_str(), &status) == 0 && (status.st_uid == 0 || status.st_uid == ::geteuid()) &&
+        (status.st_mode & (S_IXGRP | S_IXOTH)) == 0)
+      return true;
+    if (at == "/") return false;
+  }
 }
 
 Result<DirectoryContents> read_directory_contents(const std::string& path) {
@@ -139,14 +224,16 @@ Result<DirectoryContents> read_directory_contents(const std::string& path) {
     const Result<std::vector<std::string>> found = list_directory(prefix + name);
     return found && found->empty();
   });
-  const bool has_gfids = std::ranges::any_of(
-      *names, [&](const std::string& name) { return has_xattr(prefix + name, gfid_xattr); });
+  const bool has_gfids = std::ranges::any_of(*names, [&](const std::string& name) {
+    return has_xattr_in_any_form(prefix + name, gfid_xattr);
+  });
   return DirectoryContents{.names = *std::move(names), .has_gfids = has_gfids};
 }
 
-Outcome<Void> check_xattrs(const Brick& brick) {
+Outcome<Void> check_xattrs(const Brick& brick, XattrForm form) {
+  const BrickXattrs xattrs(form);
   const char value[] = "working";
-  if (::lsetxattr(brick.path.c_str(), test_xattr, value, sizeof value, 0) != 0) {
+  if (xattrs.set(brick.path, test_xattr, value, sizeof value) != 0) {
     const int code = errno;
     constexpr const char* privilege =
         " A brick needs trusted.* attributes, which only a process with CAP_SYS_ADMIN in the "
@@ -155,9 +242,10 @@ Outcome<Void> check_xattrs(const Brick& brick) {
     return refuse(fmt::format(
         "Glusterfs is not supported on brick: {}:{}.\nSetting extended attributes failed, reason: "
         "{}.{}",
-        brick.host, brick.path, reason(code), code == EPERM ? privilege : ""));
+        brick.host, brick.path, reason(code),
+        code == EPERM && form == XattrForm::trusted ? privilege : ""));
   }
-  if (::lremovexattr(brick.path.c_str(), test_xattr) != 0) {
+  if (xattrs.remove(brick.path, test_xattr) != 0) {
     return refuse(fmt::format(
         "Glusterfs is not supported on brick: {}:{}.\nRemoving extended attributes failed, "
         "reason: {}.",
@@ -182,7 +270,8 @@ std::string real_path_of(const std::string& path) {
   }
 }
 
-Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, bool force) {
+Outcome<Void> prepare_brick(Brick& brick, XattrForm form, const std::string& working_directory,
+                            bool force) {
   if (brick.path.size() >= PATH_MAX) {
     return refuse(fmt::format("brick path {}:{} is too long.", brick.host, brick.path));
   }
@@ -193,8 +282,10 @@ Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, 
   }
   TRY_VOID(make_or_find(brick));
   if (!force) TRY_VOID(check_place(brick));
-  TRY_VOID(check_xattrs(brick));
   if (!force) TRY_VOID(check_unused(brick));
+  TRY_VOID(check_form(brick, form));
+  TRY_VOID(check_xattrs(brick, form));
+  if (form == XattrForm::user) TRY_VOID(ensure_private_ancestor(brick));
   brick.real_path = real_path_of(brick.path);
   const std::string mount = mount_point_of(brick.real_path);
   brick.mount_dir = mount == "/" ? brick.real_path : brick.real_path.substr(mount.size());
@@ -204,10 +295,11 @@ Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, 
   return Void{};
 }
 
-Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, bool force) {
+Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, XattrForm form,
+                                    bool force) {
   const int flags = force ? 0 : XATTR_CREATE;
-  if (::lsetxattr(brick.path.c_str(), volume_id_xattr, volume_id.bytes.data(),
-                  volume_id.bytes.size(), flags) != 0) {
+  if (BrickXattrs(form).set(brick.path, volume_id_xattr, volume_id.bytes.data(),
+                            volume_id.bytes.size(), flags) != 0) {
     const int code = errno;
     if (code == EEXIST) return refuse(fmt::format("{} is already part of a volume", brick.path));
     return refuse(fmt::format("Failed to set extended attribute {} on {}. Reason: {}",
@@ -226,8 +318,8 @@ namespace {
 using Counters = std::array<char, 12>;
 
 Outcome<Void> set_counters(const Brick& brick, const char* name, const Counters& counters) {
-  if (::lsetxattr(brick.path.c_str(), name, counters.data(), counters.size(), 0) == 0)
-    return Void{};
+  TRY(const BrickXattrs xattrs, xattrs_of(brick));
+  if (xattrs.set(brick.path, name, counters.data(), counters.size()) == 0) return Void{};
   return refuse(fmt::format("Failed to set extended attribute {} on {}. Reason: {}", name,
                             brick.path, reason(errno)));
 }
@@ -240,11 +332,11 @@ Outcome<Void> set_dirty_xattr(const Brick& brick) {
 
 Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::string>& counters,
                                  bool is_granular) {
+  TRY(const BrickXattrs xattrs, xattrs_of(brick));
   const std::array<std::uint32_t, 3> raised = all_changes(is_granular);
   for (const std::string& name : counters) {
     std::array<std::uint32_t, 3> words{};
-    (void)::lgetxattr(brick.path.c_str(), name.c_str(), words.data(),
-                      sizeof words);  // absent: zeros
+    (void)xattrs.get(brick.path, name.c_str(), words.data(), sizeof words);  // absent: zeros
     for (std::size_t i = 0; i < words.size(); ++i) words[i] = htonl(ntohl(words[i]) + raised[i]);
     TRY_VOID(set_counters(brick, name.c_str(), std::bit_cast<Counters>(words)));
   }
@@ -256,32 +348,21 @@ Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::stri
   return refuse(fmt::format("Failed to create {}. Reason: {}", entry, reason(errno)));
 }
 
-namespace {
-
-/// Lists the directory's trusted.afr.* xattrs.
-std::vector<std::string> afr_xattrs(const std::string& path) {
-  std::string names(XATTR_LIST_MAX, '\0');
-  const ssize_t size = ::llistxattr(path.c_str(), names.data(), names.size());
-  names.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-  std::vector<std::string> found;
-  for (std::size_t at = 0; at < names.size(); at = names.find('\0', at) + 1)
-    if (names.compare(at, afr_prefix.size(), afr_prefix) == 0)
-      found.emplace_back(names.c_str() + at);
-  return found;
-}
-
-}  // namespace
-
 void release_brick_directory(const std::string& path, const Gfid& volume_id, bool was_missing) {
-  if (read_volume_id(path) == volume_id) {
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(path);
+  if (xattrs && read_volume_id(path) == volume_id) {
     ::rmdir((path + "/.glusterfs").c_str());
-    for (const std::string& name : afr_xattrs(path)) ::lremovexattr(path.c_str(), name.c_str());
-    ::lremovexattr(path.c_str(), volume_id_xattr);
+    for (const std::string& name : xattrs->list(path).value_or(std::vector<std::string>()))
+      if (name.starts_with(afr_prefix)) xattrs->remove(path, name.c_str());
+    xattrs->remove(path, volume_id_xattr);
   }
   if (was_missing) ::rmdir(path.c_str());
 }
 
-bool has_volume_id(const std::string& path) { return has_xattr(path, volume_id_xattr); }
+bool has_volume_id(const std::string& path) {
+  const Result<std::optional<XattrForm>> form = read_xattr_form(path);
+  return form ? form->has_value() : is_of_unknown_form(form.error());
+}
 
 bool is_on_root_file_system(const std::string& path) {
   std::string at = real_path_of(path);
@@ -337,9 +418,9 @@ std::string position_text(const Volume& volume, const Brick& brick) {
 Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) {
   if (geometry_of(volume, brick).type != VolumeType::disperse) return Void{};
   const std::string path = brick.path + "/.glusterfs", position = position_text(volume, brick);
+  TRY(const BrickXattrs xattrs, xattrs_of(brick));
   std::string recorded(8, '\0');
-  const ssize_t size =
-      ::lgetxattr(path.c_str(), brick_position::xattr, recorded.data(), recorded.size());
+  const ssize_t size = xattrs.get(path, brick_position::xattr, recorded.data(), recorded.size());
   if (size < 0 && errno != ENODATA && errno != ENOENT)
     return refuse(fmt::format("cannot read {} of {}: {}; check the brick's disk",
                               brick_position::xattr, path, reason(errno)));
@@ -354,7 +435,7 @@ Outcome<Void> claim_fragment_position(const Volume& volume, const Brick& brick) 
                       brick.path, position, recorded));
   }
   // A brick must also start on a full disk.
-  if (::lsetxattr(path.c_str(), brick_position::xattr, position.data(), position.size(), 0) != 0)
+  if (xattrs.set(path, brick_position::xattr, position.data(), position.size()) != 0)
     Log("management")
         .warning("cannot set {} on {}: {}", brick_position::xattr, path,
                  describe(static_cast<Errno>(errno)));
@@ -370,19 +451,17 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
     return refuse(fmt::format("Failed to find brick directory {} for volume {}. Reason : {}",
                               brick.path, volume.name, reason(code)));
   }
-  errno = 0;
+  TRY_VOID(check_form(brick, volume.xattr_form));
   const Gfid found = read_volume_id(brick.path);
   if (const int code = errno; found.is_null() && code != 0) {
-    if (!force) {
-      return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
-                                volume_id_xattr, brick.path, reason(code)));
-    }
+    if (!force) return refuse_unreadable_id(brick, code);
     // While the brick's disk is locked, heal would fill the plain file system underneath.
     if (requires_encryption(volume) && !check_encrypted_directory(brick.path)) return false;
+    if (volume.xattr_form == XattrForm::user) TRY_VOID(ensure_private_ancestor(brick));
     // The directory may be on a new disk, and must not count as a complete copy.
     if (volume.status != VolumeStatus::created && geometry_of(volume, brick).is_redundant())
       TRY_VOID(mark_unverified(brick));
-    TRY_VOID(claim_brick_directory(brick, volume.id, true));
+    TRY_VOID(claim_brick_directory(brick, volume.id, volume.xattr_form, true));
     return true;
   }
   if (found != volume.id) {

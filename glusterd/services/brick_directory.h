@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "core/gfid.h"
 #include "glusterd/state/command_error.h"
 #include "volfiles/volume.h"
@@ -15,9 +16,11 @@ namespace ashlar::glusterd {
 std::string real_path_of(const std::string& path);
 
 /// Validates the directory of a new brick, creates it if only the last component is missing, and
-/// fills in real_path, mount_dir and fsid.
-/// errors  GlusterFS's texts
-Outcome<Void> prepare_brick(Brick& brick, const std::string& working_directory, bool force);
+/// fills in real_path, mount_dir and fsid. For the user form, it also closes the parent directory
+/// to other users, if that has no other purpose and no directory above it is closed.
+/// errors  GlusterFS's texts · the directory or this process does not fit the form
+Outcome<Void> prepare_brick(Brick& brick, XattrForm form, const std::string& working_directory,
+                            bool force);
 
 struct DirectoryContents {
   /// The sorted entries, without a brick's own directories and an empty lost+found.
@@ -27,12 +30,17 @@ struct DirectoryContents {
 /// A directory that does not exist has no contents.
 Result<DirectoryContents> read_directory_contents(const std::string& path);
 
-/// Checks that the file system supports the trusted.* xattrs that bricks need.
+/// Checks that the file system and this process can store xattrs of this form.
 /// errors  GlusterFS's texts
-Outcome<Void> check_xattrs(const Brick& brick);
+Outcome<Void> check_xattrs(const Brick& brick, XattrForm form);
+
+/// Whether a directory above `path` keeps other users out. The owner of a file could otherwise
+/// change its user.* xattrs on the brick.
+bool has_private_ancestor(const std::string& path);
 
 /// Sets the volume-id xattr on the directory and creates `.glusterfs` in it.
-Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, bool force);
+Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, XattrForm form,
+                                    bool force);
 
 /// Sets trusted.afr.dirty on the root of an empty replica, so that no client treats the replica as
 /// authoritative before it is healed.
@@ -47,7 +55,11 @@ Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::stri
 /// Returns null, with errno set, if the directory's volume id cannot be read.
 Gfid read_volume_id(const std::string& path);
 
-/// Whether the directory has a volume-id xattr.
+/// Reads the trusted.gfid of `path`, which is in the brick at `root`. Returns null if it has none,
+/// or if it cannot be read.
+Gfid read_gfid_in(const std::string& root, const std::string& path);
+
+/// Whether the directory has a volume-id xattr, or may have one that this process cannot read.
 bool has_volume_id(const std::string& path);
 
 /// Whether the directory is on the root file system, or would be if it were created.

@@ -5,7 +5,6 @@
 #include <fmt/ranges.h>
 #include <linux/limits.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <array>
@@ -39,10 +38,9 @@ namespace {
 using Json = nlohmann::json;
 
 /// Returns an empty text if the object lacks the xattr. Blocks.
-Result<std::string> read_short_xattr(const std::string& path, KeyName name) {
+Result<std::string> read_short_xattr(BrickXattrs xattrs, const std::string& path, KeyName name) {
   std::array<char, 256> value{};
-  const ssize_t size =
-      ::lgetxattr(path.c_str(), std::string(name.text).c_str(), value.data(), value.size());
+  const ssize_t size = xattrs.get(path, std::string(name.text).c_str(), value.data(), value.size());
   if (size >= 0) return std::string(value.data(), static_cast<std::size_t>(size));
   if (errno == ENODATA || errno == ENOENT) return std::string();
   return fail_errno("getxattr", path);
@@ -59,14 +57,23 @@ class StoredCopy {
   Result<Json> answer(const Json& args) {
     const std::string question = text_in(args, "question");
     if (question == copy_question::contents) return contents(args);
-    if (::lgetxattr(root_.c_str(), "trusted.gfid", nullptr, 0) < 0) {
+    const Result<BrickXattrs> xattrs = BrickXattrs::of_root(root_);
+    if (!xattrs && !is_of_unknown_form(xattrs.error())) return answer_with(CopyState::lost);
+    if (!xattrs) {  // the brick may be intact, and may blame the others
+      Json answer = answer_with(CopyState::unreachable);
+      answer["failure"] = xattrs.error().detail;
+      return answer;
+    }
+    xattrs_ = *xattrs;
+    if (xattrs_.get(root_, "trusted.gfid", nullptr, 0) < 0) {
       const bool is_blank = errno == ENODATA && !has_volume_id(root_);
       return answer_with(is_blank ? CopyState::blank : CopyState::lost);
     }
     Json answer = answer_with(CopyState::present);
     if (question == copy_question::state) {
       answer["is_unverified"] = is_unverified_brick(root_, is_down_);
-      TRY(answer["heal_stamp"], read_short_xattr(root_ + "/.glusterfs/indices", heal_stamp::key));
+      TRY(answer["heal_stamp"],
+          read_short_xattr(xattrs_, root_ + "/.glusterfs/indices", heal_stamp::key));
       if (flag_in(args, "has_checksums")) {
         TRY(answer["corrupted"], corrupted_files());
       }
@@ -112,9 +119,12 @@ class StoredCopy {
     }
     found.names.resize(std::min(found.names.size(), copy_question::contents_page));
     Json answer = answer_with(CopyState::present);
-    answer.update({{"volume_id", read_volume_id(root_).text()},
-                   {"names", found.names},
-                   {"has_gfids", found.has_gfids}});
+    answer.update(
+        {{"volume_id", read_volume_id(root_).text()},
+         {"names", found.names},
+         {"has_gfids", found.has_gfids},
+         {"has_user_form", read_xattr_form(root_).value_or(std::nullopt) == XattrForm::user},
+         {"lacks_sys_admin", !may_use_trusted_xattrs()}});
     return answer;
   }
 
@@ -122,7 +132,7 @@ class StoredCopy {
   /// the brick's next process, so this stores it in the recovery record.
   Result<bool> has_failed_write_back() const {
     const std::string file = root_ + "/.glusterfs/indices/" + RecoveryRecord::file_name;
-    std::optional<RecoveryRecord> record = read_recovery_record(AT_FDCWD, file.c_str());
+    std::optional<RecoveryRecord> record = read_recovery_record(xattrs_, AT_FDCWD, file.c_str());
     if (!record || record->is_stopped || ashlar::sync_file_system(root_) == Errno::ok) return false;
     record->is_unverified = true;
     record->mount.clear();  // as after a power loss, so that the brick draws a new token
@@ -144,7 +154,8 @@ class StoredCopy {
   }
 
   Result<bool> is_damaged_fragment(const Gfid& gfid) const {
-    TRY(const std::string bytes, read_short_xattr(handle_of(gfid), disperse_keys::sync_mark));
+    TRY(const std::string bytes,
+        read_short_xattr(xattrs_, handle_of(gfid), disperse_keys::sync_mark));
     const SyncMark mark = bytes.empty() ? SyncMark{} : SyncMark::decode(bytes);
     return mark.has_failed || mark.is_unreadable;
   }
@@ -232,8 +243,8 @@ class StoredCopy {
       TRY(const std::string name, value_of_json<std::string>(text, "xattr"));
       std::array<unsigned char, 64> value{};
       const ssize_t size =
-          is_directory ? ::fgetxattr(directory.get(), name.c_str(), value.data(), value.size())
-                       : ::lgetxattr(handle.c_str(), name.c_str(), value.data(), value.size());
+          is_directory ? xattrs_.get(directory.get(), name.c_str(), value.data(), value.size())
+                       : xattrs_.get(handle, name.c_str(), value.data(), value.size());
       if (size < 0 && errno != ENODATA) return fail_errno("getxattr", handle);
       const std::size_t width = size == 12 ? 4 : 8;
       std::array<std::uint64_t, 3> counters{};
@@ -247,12 +258,13 @@ class StoredCopy {
   /// Returns "PARENT-GFID/NAME" for one name of a file, or an empty text.
   std::string back_reference_of(const Gfid& gfid) const {
     const std::string handle = handle_of(gfid);
-    std::string names(XATTR_LIST_MAX, '\0'), value(PATH_MAX, '\0');
-    const ssize_t listed = ::llistxattr(handle.c_str(), names.data(), names.size());
-    const std::size_t at = listed < 0 ? std::string::npos : names.find("trusted.gfid2path.");
-    if (at == std::string::npos) return "";
-    const ssize_t size = ::lgetxattr(handle.c_str(), &names[at], value.data(), value.size());
-    return value.substr(0, size < 0 ? 0 : static_cast<std::size_t>(size));
+    for (const std::string& name : xattrs_.list(handle).value_or(std::vector<std::string>())) {
+      if (!name.starts_with("trusted.gfid2path.")) continue;
+      std::string value(PATH_MAX, '\0');
+      const ssize_t size = xattrs_.get(handle, name.c_str(), value.data(), value.size());
+      return value.substr(0, size < 0 ? 0 : static_cast<std::size_t>(size));
+    }
+    return "";
   }
 
   std::string path_of(const Gfid& gfid) const {
@@ -269,6 +281,7 @@ class StoredCopy {
 
   const std::string root_;
   const bool is_down_;
+  BrickXattrs xattrs_{XattrForm::trusted};  ///< answer() sets it before any use.
   std::atomic<std::uint64_t> objects_read_ = 0;
 };
 

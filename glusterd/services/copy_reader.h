@@ -17,7 +17,7 @@ inline constexpr std::uint32_t heal_survey_version = 5;
 
 /// The values are sent to peers and must not change.
 enum class CopyState : std::uint8_t {
-  unreachable = 0,  ///< Its node is not connected, or has not answered.
+  unreachable = 0,  ///< Its node is not connected, has not answered, or may not read its xattrs.
   present = 1,
   blank = 2,    ///< The directory exists but has no volume id, as on a new disk.
   lost = 3,     ///< The directory is missing or has never been served, or its disk fails or hangs.

@@ -14,7 +14,10 @@ namespace {
 
 std::optional<RecoveryRecord> recovery_record_of(const std::string& brick_path) {
   const std::string file = brick_path + "/.glusterfs/indices/" + RecoveryRecord::file_name;
-  return read_recovery_record(AT_FDCWD, file.c_str());
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(brick_path);
+  if (!xattrs && xattrs.error() == Errno::noent) return std::nullopt;
+  if (!xattrs) return RecoveryRecord{.is_unverified = true};  // like a record that cannot be read
+  return read_recovery_record(*xattrs, AT_FDCWD, file.c_str());
 }
 
 DiskFacts read_disk_facts(const DiskWatch::Query& query) {

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <linux/limits.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,6 +16,7 @@
 #include <system_error>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "core/files.h"
 #include "core/xfs_xattrs.h"
 #include "protocol/snapshot.h"
@@ -104,31 +104,27 @@ Result<Void> move_content(const std::string& from, const std::string& to, bool w
 }
 
 /// If the names cannot be listed, returns those of the essential xattrs, which may be absent.
-Result<std::vector<std::string>> root_xattr_names(const std::string& root) {
-  std::string list(XATTR_LIST_MAX, '\0');
-  const ssize_t size = ::listxattr(root.c_str(), list.data(), list.size());
-  if (size < 0 && errno == E2BIG) {
-    const int fd = ::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    TRY_VOID(check_call(fd, "open", root));
-    Result<std::vector<std::string>> all = list_xfs_xattrs(fd, fd);
-    ::close(fd);
-    if (all || (all.error() != Errno::opnotsupp && all.error() != Errno::perm)) return all;
-    return std::vector<std::string>(essential_xattrs.begin(), essential_xattrs.end());
-  }
-  TRY_VOID(check_call(size, "list the xattrs of", root));
-  std::vector<std::string> names;
-  for (std::size_t at = 0; at < static_cast<std::size_t>(size); at = list.find('\0', at) + 1)
-    names.emplace_back(&list[at]);
-  return names;
+Result<std::vector<std::string>> root_xattr_names(BrickXattrs access, const std::string& root) {
+  Result<std::vector<std::string>> names = access.list(root);
+  if (names) return names;
+  const Errno code = names.error().code;
+  if (code != Errno::toobig) return fail(code, {}, "cannot list the xattrs of " + root);
+  const Descriptor directory(::open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  TRY_VOID(check_call(directory.get(), "open", root));
+  names = list_xfs_xattrs(directory.get(), directory.get());
+  if (names) return visible_xattr_names(access.form(), *std::move(names));
+  if (names.error() != Errno::opnotsupp && names.error() != Errno::perm) return names;
+  return std::vector<std::string>(essential_xattrs.begin(), essential_xattrs.end());
 }
 
 /// All but the volume ID.
-Result<std::map<std::string, std::string>> root_xattrs(const std::string& root) {
-  TRY(const std::vector<std::string> names, root_xattr_names(root));
+Result<std::map<std::string, std::string>> root_xattrs(BrickXattrs access,
+                                                       const std::string& root) {
+  TRY(const std::vector<std::string> names, root_xattr_names(access, root));
   std::string value(XATTR_SIZE_MAX, '\0');
   std::map<std::string, std::string> xattrs;
   for (const std::string& name : names) {
-    const ssize_t length = ::getxattr(root.c_str(), name.c_str(), value.data(), value.size());
+    const ssize_t length = access.get(root, name.c_str(), value.data(), value.size());
     if (length < 0 && errno == ENODATA) continue;
     TRY_VOID(check_call(length, "read the xattrs of", root));
     xattrs[name] = value.substr(0, static_cast<std::size_t>(length));
@@ -137,26 +133,28 @@ Result<std::map<std::string, std::string>> root_xattrs(const std::string& root) 
   return xattrs;
 }
 
-Result<Void> copy_root_attributes(const std::string& from, const std::string& to) {
+Result<Void> copy_root_attributes(BrickXattrs access, const std::string& from,
+                                  const std::string& to) {
   struct stat st{};
   TRY_VOID(check_call(::lstat(from.c_str(), &st), "examine", from));
-  TRY(const auto wanted, root_xattrs(from));
-  TRY(const auto present, root_xattrs(to));
+  TRY(const auto wanted, root_xattrs(access, from));
+  TRY(const auto present, root_xattrs(access, to));
   for (const auto& [name, value] : present)
     if (!wanted.contains(name))
-      TRY_VOID(check_call(::removexattr(to.c_str(), name.c_str()), "remove an xattr of", to));
+      TRY_VOID(check_call(access.remove(to, name.c_str()), "remove an xattr of", to));
   TRY_VOID(check_call(::chown(to.c_str(), st.st_uid, st.st_gid), "set the owner of", to));
   TRY_VOID(check_call(::chmod(to.c_str(), st.st_mode & 07777), "set the mode of", to));
   for (const auto& [name, value] : wanted)
-    TRY_VOID(check_call(::setxattr(to.c_str(), name.c_str(), value.data(), value.size(), 0),
-                        "set an xattr of", to));
+    TRY_VOID(check_call(access.set(to, name.c_str(), value.data(), value.size()), "set an xattr of",
+                        to));
   return Void{};
 }
 
 Result<std::string> last_restored(const std::string& brick) {
+  TRY(const BrickXattrs access, BrickXattrs::of_root(brick));
   const std::string state = brick + "/.glusterfs";
   std::string id(Gfid::text_length, '\0');
-  const ssize_t length = ::lgetxattr(state.c_str(), restored_xattr, id.data(), id.size());
+  const ssize_t length = access.get(state, restored_xattr, id.data(), id.size());
   if (length < 0 && errno == ENODATA) return std::string();
   TRY_VOID(check_call(length, "read the xattrs of", state));
   return id;
@@ -187,6 +185,7 @@ Result<Void> remove_replaced(const std::string& brick) {
 
 /// Each step is durable before the next begins, and the names show which step is due.
 Result<Void> restore_brick(const std::string& brick, const Gfid& id) {
+  TRY(const BrickXattrs access, BrickXattrs::of_root(brick));
   const std::string snapshot = snapshot_path(brick, id), state = brick + "/.glusterfs";
   const std::string restoring = snapshot + std::string(restoring_suffix), text = id.text();
   TRY(const std::string restored, last_restored(brick));
@@ -203,14 +202,15 @@ Result<Void> restore_brick(const std::string& brick, const Gfid& id) {
   TRY_VOID(sync_file_system(brick));
   TRY_VOID(move_content(restoring, brick, false));
   TRY_VOID(remove_recursively(state + "/unlink/journal-closed"));
-  TRY_VOID(copy_root_attributes(restoring, brick));
+  TRY_VOID(copy_root_attributes(access, restoring, brick));
   TRY_VOID(sync_file_system(brick));
-  TRY_VOID(check_call(::lsetxattr(state.c_str(), restored_xattr, text.data(), text.size(), 0),
+  TRY_VOID(check_call(access.set(state, restored_xattr, text.data(), text.size()),
                       "set an xattr of", state));
   return sync_file_system(brick);
 }
 
 Result<Void> empty_brick(const std::string& brick, const Gfid& id) {
+  TRY(const BrickXattrs access, BrickXattrs::of_root(brick));
   const std::string replaced = snapshot_path(brick, id) + std::string(replaced_suffix);
   const std::string parent = replaced.substr(0, replaced.rfind('/'));
   if (::mkdir(parent.c_str(), 0700) != 0 && errno != EEXIST)
@@ -218,11 +218,11 @@ Result<Void> empty_brick(const std::string& brick, const Gfid& id) {
   // The caller may have created a new heal index after an earlier attempt.
   TRY_VOID(remove_recursively(replaced + "/.glusterfs/indices"));
   TRY_VOID(move_content(brick, replaced, true));
-  TRY(const auto present, root_xattrs(brick));
+  TRY(const auto present, root_xattrs(access, brick));
   // The security module of the host does not let its label be removed.
   for (const auto& [name, value] : present)
     if (name != "security.selinux")
-      TRY_VOID(check_call(::removexattr(brick.c_str(), name.c_str()), "remove an xattr of", brick));
+      TRY_VOID(check_call(access.remove(brick, name.c_str()), "remove an xattr of", brick));
   return sync_file_system(brick);
 }
 

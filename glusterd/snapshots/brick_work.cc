@@ -124,8 +124,9 @@ Outcome<Void> SnapshotBrickWork::restore(const Snapshot& snapshot, const Brick& 
     TRY(const bool had_copy, offload([&] { return restore_own_copy(snapshot, brick); }));
     TRY_VOID(had_copy ? blame_if_stale(bricks_, snapshot, volume, brick)
                       : prepare_refill(snapshot, volume, brick));
-    TRY_VOID(
-        offload([&] { return claim_brick_directory(brick, snapshot.id_after_restore, true); }));
+    TRY_VOID(offload([&] {
+      return claim_brick_directory(brick, snapshot.id_after_restore, volume.xattr_form, true);
+    }));
   }
   TRY_VOID(or_refuse(offload([&] { return DiskOps().sync_directory(brick.path); })));
   Outcome<Void> done = remove(snapshot, brick);

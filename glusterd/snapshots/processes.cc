@@ -23,7 +23,10 @@ bool has_heal_work(const std::string& brick) {
     if (std::ranges::any_of(*names, [](const auto& name) { return Gfid::parse(name).has_value(); }))
       return true;
   }
-  const auto record = read_recovery_record(AT_FDCWD, (indices + RecoveryRecord::file_name).c_str());
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(brick);
+  if (!xattrs) return true;
+  const auto record =
+      read_recovery_record(*xattrs, AT_FDCWD, (indices + RecoveryRecord::file_name).c_str());
   return record && record->is_unverified;
 }
 

@@ -39,7 +39,7 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
         fmt::format("{} has files, or has been a brick; give a new, empty directory", name));
   TRY_VOID(check_bricks_encrypted(services, volume, bricks));
   const auto reserve = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, volume.id, bricks, force));
+    TRY_VOID(claim_directories(services, volume, bricks, force));
     command.brick = bricks.front();
     TRY_VOID(services.cluster.commit(command));
     return Void{};

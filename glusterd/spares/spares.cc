@@ -2,7 +2,6 @@
 #include "glusterd/spares/spares.h"
 
 #include <fmt/format.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <chrono>
@@ -25,7 +24,9 @@ constexpr Nanos examination_timeout = std::chrono::seconds(5);
 /// Blocks.
 Outcome<DirectoryFacts> read_directory_facts(const std::string& path) {
   TRY(const DirectoryContents contents, or_refuse(read_directory_contents(path)));
-  const bool has_served = ::lgetxattr(path.c_str(), "trusted.gfid", nullptr, 0) >= 0;
+  const Result<BrickXattrs> xattrs = BrickXattrs::of_root(path);
+  const bool has_served = xattrs ? xattrs->get(path, "trusted.gfid", nullptr, 0) >= 0
+                                 : is_of_unknown_form(xattrs.error());
   const FileSystemFacts space = file_system_of(path);
   return DirectoryFacts{.is_empty = contents.names.empty() && !has_served,
                         .is_reserved = has_volume_id(path),

@@ -61,6 +61,9 @@ bool needs_version_4(const Command& command) {
 std::uint32_t required_pool_version(const Command& command) {
   if (const auto* add = std::get_if<AddS3Key>(&command); add && !s3::has_generated_form(add->key))
     return 7;
+  if (const auto* create = std::get_if<CreateVolume>(&command);
+      create && create->volume.xattr_form == XattrForm::user)
+    return 7;
   if (is_one_of<RenameHost, CreateAuthority, SetAccessMode, AddGrant, RemoveGrant>(command))
     return 6;
   if (needs_version_5(command)) return 5;

@@ -18,6 +18,8 @@ NLOHMANN_JSON_SERIALIZE_ENUM(VolumeType, {{VolumeType::distribute, "distribute"}
 NLOHMANN_JSON_SERIALIZE_ENUM(VolumeStatus, {{VolumeStatus::created, "created"},
                                             {VolumeStatus::started, "started"},
                                             {VolumeStatus::stopped, "stopped"}})
+NLOHMANN_JSON_SERIALIZE_ENUM(XattrForm,
+                             {{XattrForm::trusted, "trusted"}, {XattrForm::user, "user"}})
 NLOHMANN_JSON_SERIALIZE_ENUM(VolumeTransport, {{VolumeTransport::tcp, "tcp"},
                                                {VolumeTransport::rdma, "rdma"},
                                                {VolumeTransport::tcp_rdma, "tcp,rdma"}})
@@ -38,7 +40,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Volume, name, id, type, replica,
                                                 username, password, transport, status, version,
                                                 op_version, client_op_version, quota_version,
                                                 snapshot, parent, restored_from, snapshots_max,
-                                                leaf_prefix, class_policy)
+                                                leaf_prefix, class_policy, xattr_form)
 
 namespace s3 {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(AccessKey, name, id, secret, uid, gid, groups,

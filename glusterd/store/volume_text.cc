@@ -25,6 +25,9 @@ constexpr std::uint32_t type_code(VolumeType type, bool is_striped) {
 /// Added to the code of a volume with several geometries. GlusterFS and earlier releases would
 /// group its bricks wrongly, so they must refuse it.
 constexpr std::uint32_t mixed_code_offset = 100;
+/// Added to the code of a volume whose xattrs have the user form. GlusterFS and earlier releases
+/// would take its bricks for new disks in `volume start force`, so they must refuse it.
+constexpr std::uint32_t user_form_code_offset = 200;
 
 constexpr std::size_t bricks_max = 1 << 16;
 
@@ -126,7 +129,8 @@ class Reader {
 };
 
 VolumeType read_type(Reader& in, std::string_view key) {
-  const std::uint32_t code = in.number(key);
+  std::uint32_t code = in.number(key);
+  if (code >= user_form_code_offset) code -= user_form_code_offset;
   switch (code < mixed_code_offset ? code : code - mixed_code_offset) {
     case 0:
     case 1:
@@ -169,6 +173,7 @@ ParsedInfo::BrickClass read_brick_class(Reader& in, std::size_t index) {
 
 void read_shape(Reader& in, Volume& volume) {
   volume.type = read_type(in, "type");
+  if (in.number("type") >= user_form_code_offset) volume.xattr_form = XattrForm::user;
   volume.class_policy = in.text_or("class-policy", "");
   volume.stripe = std::max(in.number_or("stripe_count", 1, bricks_max), 1u);
   volume.replica = in.number("replica_count", bricks_max);
@@ -209,7 +214,8 @@ std::string print_volume_info(const VolumeRecord& record) {
   const Volume& volume = record.volume;
   Writer out;
   out.add("type", type_code(volume.type, volume.stripe > 1) +
-                      (has_several_geometries(volume) ? mixed_code_offset : 0));
+                      (has_several_geometries(volume) ? mixed_code_offset : 0) +
+                      (volume.xattr_form == XattrForm::user ? user_form_code_offset : 0));
   out.add("count", volume.bricks.size());
   out.add("status", static_cast<std::uint64_t>(volume.status));
   out.add("sub_count", group_size(volume) == 1 ? 0 : group_size(volume));

@@ -3,13 +3,13 @@
 #include "glusterfsd/admin/brick_monitor.h"
 
 #include <fcntl.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
+#include "core/brick_xattrs.h"
 #include "core/iobuf.h"
 #include "core/lane.h"
 #include "core/traffic.h"
@@ -23,7 +23,8 @@ namespace {
 bool is_disk_working(const std::string& directory) {
   constexpr std::size_t direct_read_bytes = std::size_t{64} * 1024;
   // This waits while the file system is frozen.
-  if (::lremovexattr(directory.c_str(), "trusted.never-set") != 0 && errno == EIO) return false;
+  if (BrickXattrs::of_served_brick().remove(directory, "trusted.never-set") != 0 && errno == EIO)
+    return false;
   const std::string stamp = directory + "/.glusterfs/health_check";
   const int fd = ::open(stamp.c_str(), O_RDONLY | O_DIRECT | O_NOATIME | O_CLOEXEC | O_NOFOLLOW);
   if (fd < 0) return errno != EIO;

@@ -17,6 +17,7 @@ namespace ashlar {
 
 /// A brick whose process has ended. The caller prevents the start of another one.
 struct DeadBrick {
+  BrickXattrs xattrs;
   /// A descriptor of the index directory. syncfs(2) reports every write-back error since it was
   /// opened, but an earlier one only if no other caller has received it.
   int directory = -1;
@@ -40,11 +41,12 @@ enum class StopOutcome : std::uint8_t {
 
 /// Stores `record` so that the brick's next process recovers as from a power loss. A remount has
 /// the same effect, so the record needs no sync. Blocks.
-inline Errno record_lost_changes(int directory, RecoveryRecord record) {
+inline Errno record_lost_changes(const DeadBrick& brick, RecoveryRecord record) {
   record.is_stopped = false;
   record.is_unverified = true;
   record.mount = "lost";
-  return write_recovery_record(directory, RecoveryRecord::file_name, record, SyncPolicy::none);
+  return write_recovery_record(brick.xattrs, brick.directory, RecoveryRecord::file_name, record,
+                               SyncPolicy::none);
 }
 
 /// A failed sync of the file system may concern any file, so it proves no loss of a fragment's
@@ -59,7 +61,8 @@ inline void doubt_unsynced_epochs(WriteEpochs& epochs) {
 /// everything that the process wrote. A later reboot then does not count as a power loss. Blocks.
 inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
   const auto read = [&] {
-    return read_recovery_text(brick.directory, RecoveryRecord::file_name).value_or("");
+    return read_recovery_text(brick.xattrs, brick.directory, RecoveryRecord::file_name)
+        .value_or("");
   };
   const std::string text = read();
   std::optional<RecoveryRecord> record = RecoveryRecord::decode(text);
@@ -70,14 +73,13 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
     return StopOutcome::unproven;
   if (::syncfs(brick.directory) != 0) {
     doubt_unsynced_epochs(record->epochs);
-    return record_lost_changes(brick.directory, *record) == Errno::ok
-               ? StopOutcome::sync_failed
-               : StopOutcome::failure_not_recorded;
+    return record_lost_changes(brick, *record) == Errno::ok ? StopOutcome::sync_failed
+                                                            : StopOutcome::failure_not_recorded;
   }
   // An administrator may have begun to restore or to empty the brick during the sync.
   if (read() != text) return StopOutcome::unproven;
   record->is_stopped = true;
-  if (write_recovery_record(brick.directory, RecoveryRecord::file_name, *record,
+  if (write_recovery_record(brick.xattrs, brick.directory, RecoveryRecord::file_name, *record,
                             SyncPolicy::contents) != Errno::ok)
     return StopOutcome::not_recorded;
   reached("recovery: the stop of a dead brick is recorded");
@@ -91,7 +93,7 @@ inline StopOutcome record_stop_of_dead_brick(const DeadBrick& brick) {
 /// errors  the record cannot be written, and the brick must not start
 inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome last) {
   std::optional<RecoveryRecord> record =
-      read_recovery_record(brick.directory, RecoveryRecord::file_name);
+      read_recovery_record(brick.xattrs, brick.directory, RecoveryRecord::file_name);
   if (!record || record->is_stopped || brick.mount.empty() || record->mount != brick.mount)
     return false;
   // In a record without epochs, any checkpoint but 0 makes all later fragments suspect.
@@ -103,7 +105,7 @@ inline Result<bool> record_loss_since_stop(const DeadBrick& brick, StopOutcome l
   } else {
     return false;
   }
-  if (const Errno stored = record_lost_changes(brick.directory, *record); stored != Errno::ok)
+  if (const Errno stored = record_lost_changes(brick, *record); stored != Errno::ok)
     return fail(stored);
   return true;
 }

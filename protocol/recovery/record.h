@@ -4,7 +4,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cstddef>
@@ -14,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/brick_xattrs.h"
 #include "core/files.h"
 #include "protocol/recovery/write_epochs.h"
 
@@ -91,11 +91,11 @@ struct RecoveryRecord {
 };
 
 /// Returns the text of the record in the file at `path`, relative to `directory`. Blocks.
-inline Result<std::string> read_recovery_text(int directory, const char* path) {
+inline Result<std::string> read_recovery_text(BrickXattrs xattrs, int directory, const char* path) {
   const Descriptor file(::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
   if (!file) return fail(last_errno());
   std::string text(RecoveryRecord::file_bytes, ' ');
-  if (::fgetxattr(file.get(), RecoveryRecord::xattr_name, text.data(), text.size()) >= 0)
+  if (xattrs.get(file.get(), RecoveryRecord::xattr_name, text.data(), text.size()) >= 0)
     return text;
   if (errno != ENODATA && errno != EOPNOTSUPP) return fail(last_errno());
   return read_sector(path, directory);
@@ -103,19 +103,19 @@ inline Result<std::string> read_recovery_text(int directory, const char* path) {
 
 /// Overwrites the record in place, which needs no free space on XFS and ext4. A full btrfs refuses
 /// that, but usually still has room for an xattr. Blocks.
-inline Errno write_recovery_record(int directory, const char* path, const RecoveryRecord& record,
-                                   SyncPolicy policy) {
+inline Errno write_recovery_record(BrickXattrs xattrs, int directory, const char* path,
+                                   const RecoveryRecord& record, SyncPolicy policy) {
   const std::string text = record.encode();
   const Errno written = overwrite_sector(path, text, policy, directory);
   if (written != Errno::ok && written != Errno::nospc && written != Errno::dquot) return written;
   const Descriptor file(::openat(directory, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
   if (!file) return written == Errno::ok ? last_errno() : written;
   if (written != Errno::ok) {
-    if (::fsetxattr(file.get(), RecoveryRecord::xattr_name, text.data(), text.size(), 0) != 0)
+    if (xattrs.set(file.get(), RecoveryRecord::xattr_name, text.data(), text.size()) != 0)
       return written;
-  } else if (::fgetxattr(file.get(), RecoveryRecord::xattr_name, nullptr, 0) < 0) {
+  } else if (xattrs.get(file.get(), RecoveryRecord::xattr_name, nullptr, 0) < 0) {
     return errno == ENODATA || errno == EOPNOTSUPP ? Errno::ok : last_errno();
-  } else if (::fremovexattr(file.get(), RecoveryRecord::xattr_name) != 0) {
+  } else if (xattrs.remove(file.get(), RecoveryRecord::xattr_name) != 0) {
     return last_errno();
   }
   return policy == SyncPolicy::none || ::fsync(file.get()) == 0 ? Errno::ok : last_errno();
@@ -124,9 +124,10 @@ inline Errno write_recovery_record(int directory, const char* path, const Recove
 /// Reads the file at `path`, relative to `directory`. Returns nothing if it is absent. One that
 /// cannot be read or parsed gives an unverified record with the checkpoint 0, so that everything is
 /// compared. Blocks.
-inline std::optional<RecoveryRecord> read_recovery_record(int directory, const char* path) {
+inline std::optional<RecoveryRecord> read_recovery_record(BrickXattrs xattrs, int directory,
+                                                          const char* path) {
   const RecoveryRecord damaged{.is_unverified = true};
-  const Result<std::string> text = read_recovery_text(directory, path);
+  const Result<std::string> text = read_recovery_text(xattrs, directory, path);
   if (!text) return text.error() == Errno::noent ? std::nullopt : std::optional(damaged);
   return RecoveryRecord::decode(*text).value_or(damaged);
 }

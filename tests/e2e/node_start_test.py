@@ -69,10 +69,3 @@ def test_a_single_node_with_a_full_disk_serves_the_volfiles_that_it_cannot_write
     node.start_glusterd()
     (node.mount(node, "vol") / "file").write_text("data")
     assert (volume.brick / "file").read_text() == "data"
-
-
-def test_glusterd_without_the_privilege_for_bricks_names_it(box):
-    node = box.node(glusterd=False)
-    node.run(["setpriv", "--bounding-set=-sys_admin", "--inh-caps=-sys_admin", node.product.program("glusterd")])
-    brick = f"{node.address}:{box.new_store(kind='dir')}/brick"
-    assert "CAP_SYS_ADMIN" in node.gluster("volume", "create", "vol", brick, "force", check=False).stderr

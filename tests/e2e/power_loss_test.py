@@ -6,7 +6,7 @@ import os
 import random
 import signal
 
-from lib import recovery, trees
+from lib import recovery, trees, xattr_form
 from lib.case import only_ashlar, timeout
 from lib.disks import FILE_SYSTEMS, FORMS, SHARDS, DiskVolume
 from lib.shell import run, wait_for
@@ -70,7 +70,8 @@ def change_without_syncing(top):
     for number in range(12):
         write(top / "new" / f"file{number}", content(f"file{number}", 20_000))
     write(top / "new" / "large", content("new", 5 * MIB))
-    os.symlink("file0", top / "new" / "symlink")
+    if not xattr_form.is_user():
+        os.symlink("file0", top / "new" / "symlink")
     os.link(top / "new" / "file1", top / "new" / "hard link")
 
 
@@ -216,8 +217,9 @@ def write_and_sync(top):
     write(here / "temporary", b"the replacement", sync=os.fsync)
     os.rename(here / "temporary", here / "replaced")
     os.unlink(here / "removed")
-    os.symlink("fsync", here / "symlink")
-    os.mkfifo(here / "pipe")
+    if not xattr_form.is_user():
+        os.symlink("fsync", here / "symlink")
+        os.mkfifo(here / "pipe")
     (here / "directory").mkdir()
     sync_directory(here)
     for record in range(5):
@@ -355,12 +357,15 @@ def test_a_killed_or_cleanly_stopped_brick_stays_verified(box):
         assert "unverified 0" in (brick / ".glusterfs/indices/recovery").read_text()
 
 
-def add_test(scenario, form, file_system, is_sharded, **more):
+def add_test(scenario, form, file_system, is_sharded, has_user_xattrs=False, **more):
     @timeout(240)
     def test(box):
+        if has_user_xattrs:
+            xattr_form.switch_to_user()
         scenario(box, form, file_system, SHARDS if is_sharded else (), **more)
 
     words = [scenario.__name__, form, file_system] + ["sharded"] * is_sharded + ["journal_lost"] * bool(more)
+    words += ["user_xattrs"] * has_user_xattrs
     test.__name__ = "test_" + "_".join(words).replace("-", "_")
     globals()[test.__name__] = test
 
@@ -380,6 +385,9 @@ def add_tests():
             add_test(the_index_finds_the_lost_changes, form, file_system, (row + column) % 2 == 1)
     for form in ("replica3", "arbiter", "disperse"):
         add_test(two_bricks_lose_power_in_turn, form, "xfs", False)
+    for form, file_system in (("replica3", "xfs"), ("disperse", "ext4")):
+        for scenario in (all_bricks_lose_power, one_brick_loses_power, the_index_finds_the_lost_changes):
+            add_test(scenario, form, file_system, False, has_user_xattrs=True)
 
 
 add_tests()

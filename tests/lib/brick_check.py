@@ -17,6 +17,7 @@ from pathlib import Path
 if __name__ == "__main__":
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
+from lib import xattr_form
 from lib.xxh64 import xxh64  # noqa: E402
 
 ROOT = uuid.UUID(int=1)
@@ -49,7 +50,7 @@ class BrickCheck:
 
     def _xattr(self, path, name):
         try:
-            return os.getxattr(path, name, follow_symlinks=False)
+            return xattr_form.get(path, name)
         except OSError:
             return None
 
@@ -106,7 +107,7 @@ class BrickCheck:
             return
         if found != os.fsencode(expected):
             self._bad(path, f"handle points to {found!r}, not {expected!r}")
-        if any(key.startswith("trusted.gfid2path") for key in os.listxattr(path)):
+        if any(key.startswith("trusted.gfid2path") for key in xattr_form.listed(path)):
             self._bad(path, "a directory with gfid2path")
 
     def _check_hard_handle(self, gfid, path, status, count):
@@ -121,7 +122,7 @@ class BrickCheck:
             self._bad(path, f"link count {status.st_nlink} with {count} names and a handle")
 
     def _check_gfid2path(self, path, names):
-        keys = os.listxattr(path, follow_symlinks=False)
+        keys = xattr_form.listed(path)
         found = {key: self._xattr(path, key) for key in keys if key.startswith("trusted.gfid2path.")}
         expected = {}
         for parent, name, _ in names:

@@ -4,6 +4,8 @@ import hashlib
 import os
 import stat
 
+from lib import xattr_form
+
 _BLOCK = 1 << 16
 # Each brick's own, or written by each brick on its own clock.
 _OWN_XATTRS = ("trusted.glusterfs.volume-id", "trusted.SGI_ACL_", "security.selinux", "trusted.afr.",
@@ -31,9 +33,9 @@ def _content(path, status):
 
 def _xattrs(path):
     found = {}
-    for name in os.listxattr(path, follow_symlinks=False):
+    for name in xattr_form.listed(path):
         if not name.startswith(_OWN_XATTRS):
-            value = os.getxattr(path, name, follow_symlinks=False)
+            value = xattr_form.get(path, name)
             # Of the stamps only the modification time, which users set, must be the same.
             found[name] = (value[25:41] if name == _MDATA else value).hex()
     return found
@@ -81,8 +83,8 @@ def blames(brick):
     lines = []
     for name in _walk(brick):
         path = os.path.join(brick, name)
-        for key in os.listxattr(path, follow_symlinks=False):
-            value = os.getxattr(path, key, follow_symlinks=False) if key.startswith("trusted.afr.") else b""
+        for key in xattr_form.listed(path):
+            value = xattr_form.get(path, key) if key.startswith("trusted.afr.") else b""
             if value.strip(b"\0"):
                 lines.append(f"{path}: {key} = {value.hex()}")
     return lines

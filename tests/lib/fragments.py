@@ -6,6 +6,8 @@ An implementation of the code for itself (docs/internals/erasure-coding.md), as 
 import os
 import stat
 
+from lib import xattr_form
+
 CHUNK = 512
 _PLANE = 64
 _MARKS = ("trusted.ec.version", "trusted.ec.size", "trusted.ec.dirty")
@@ -54,7 +56,7 @@ def _names(root):
 def _mark(path, key):
     """Without zeros in front; what is absent counts as zero."""
     try:
-        return os.getxattr(path, key, follow_symlinks=False).hex().lstrip("0")
+        return xattr_form.get(path, key).hex().lstrip("0")
     except OSError:
         return ""
 

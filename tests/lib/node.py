@@ -8,6 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from lib import xattr_form
 from lib.mount import Mount
 from lib.private_usr import PrivateUsr
 from lib.shell import CommandFailed, is_alive, run, wait_for_daemon
@@ -105,9 +106,14 @@ class Node:
 
     # -- glusterd -------------------------------------------------------------------------------
 
-    def start_glusterd(self, arguments=()):
-        """Starts the management daemon and waits until its CLI gets answers."""
-        self.run([self.product.program("glusterd"), "-p", "/run/glusterd.pid", *arguments])
+    def start_glusterd(self, arguments=(), launcher=None):
+        """Starts the management daemon and waits until its CLI gets answers.
+
+        launcher  the start of the command line, which sets the privileges; by default lib.xattr_form decides
+        """
+        if launcher is None:
+            launcher = xattr_form.as_in_container() if xattr_form.is_user() else []
+        self.run([*launcher, self.product.program("glusterd"), "-p", "/run/glusterd.pid", *arguments])
         wait_for_daemon("glusterd's answers", lambda: self.gluster("volume", "list", check=False).returncode == 0)
 
     def glusterd_pid(self):
@@ -123,7 +129,10 @@ class Node:
     def gluster(self, *words, check=True, stdin="", timeout_s=130, options=("--mode=script",)):
         """Runs the operator's command; returns the CompletedProcess."""
         argv = [self.product.program("gluster"), *options, *words]
-        return self.run(argv, check=check, stdin=stdin, timeout_s=timeout_s)
+        done = self.run(argv, check=check, stdin=stdin, timeout_s=timeout_s)
+        if xattr_form.is_user() and words[:2] == ("volume", "create") and done.returncode == 0:
+            assert xattr_form.NOTE in done.stdout + done.stderr, "the volume does not have the user form"
+        return done
 
     # -- mounts ---------------------------------------------------------------------------------
 

@@ -7,6 +7,8 @@ import stat
 import struct
 import uuid
 
+from lib import xattr_form
+
 SIZES, LINKTO, MOVE = ("trusted.glusterfs." + name for name in ("shard.file-size", "dht.linkto", "dht.move"))
 
 
@@ -33,7 +35,7 @@ def assert_clean(volume):
 
 
 def gfid_of(path):
-    return str(uuid.UUID(bytes=os.getxattr(path, "trusted.gfid", follow_symlinks=False)))
+    return str(uuid.UUID(bytes=xattr_form.get(path, "trusted.gfid")))
 
 
 def handle(brick, gfid):
@@ -93,22 +95,22 @@ class Bricks:
             if gfid:
                 handle(brick, gfid).parent.mkdir(exist_ok=True)
                 os.rename(handle(brick, gfid_of(brick / new_name)), handle(brick, gfid))
-                os.setxattr(brick / new_name, "trusted.gfid", uuid.UUID(gfid).bytes)
+                os.setxattr(brick / new_name, xattr_form.stored("trusted.gfid"), uuid.UUID(gfid).bytes)
 
     def make_linkto(self, side, name, move=None):
         """Gives a file the mode and the xattrs of a linkto file, but leaves its data."""
         for brick in self.sets[side]:
             os.chmod(brick / name, stat.S_ISVTX)
-            os.setxattr(brick / name, LINKTO, self.names[1 - side].encode() + b"\0")
+            os.setxattr(brick / name, xattr_form.stored(LINKTO), self.names[1 - side].encode() + b"\0")
             if move:
-                os.setxattr(brick / name, MOVE, move + b"\0")
+                os.setxattr(brick / name, xattr_form.stored(MOVE), move + b"\0")
 
     def empty(self, name):
         for brick in self.holders(name):
             os.truncate(brick / name, 0)
-            if "trusted.ec.size" in os.listxattr(brick / name):
-                os.setxattr(brick / name, "trusted.ec.size", bytes(8))
+            if "trusted.ec.size" in xattr_form.listed(brick / name):
+                os.setxattr(brick / name, xattr_form.stored("trusted.ec.size"), bytes(8))
 
     def set_sizes(self, name, size, blocks):
         for brick in self.holders(name):
-            os.setxattr(brick / name, SIZES, struct.pack(">4q", size, 0, blocks, 0))
+            os.setxattr(brick / name, xattr_form.stored(SIZES), struct.pack(">4q", size, 0, blocks, 0))

@@ -30,7 +30,7 @@ class BrickDirectory : public TemporaryBrick {
     spares.pop_back();
     if (failed) return;
     // A brick keeps state in these xattrs, and one history must not affect the next.
-    for (const auto& [name, value] : xattrs_of(folders()))
+    for (const auto& [name, value] : stored_xattrs_of(folders()))
       check(::removexattr(folders().c_str(), name.c_str()) == 0, "an xattr is removed");
   }
   ~BrickDirectory() {

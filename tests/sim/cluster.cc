@@ -31,7 +31,9 @@ Cluster::Cluster(SimLane& lane, const Shape& shape, Streams& streams, Selection&
       selection_(selection),
       trace_(trace),
       loader_(loader),
-      volume_(shape, streams.options) {
+      volume_(shape, streams.options),
+      xattr_form_(shape.has_user_xattrs ? XattrForm::user : XattrForm::trusted) {
+  check(static_cast<bool>(xattr_form_), "no brick of an earlier history is left");
   static const XlatorModule tap = {xlator_abi_hash(), "test/tap", &XlatorFactory<Tap>::make,
                                    &XlatorFactory<Tap>::options};
   static const XlatorModule disk = {xlator_abi_hash(), "test/disk", &XlatorFactory<Disk>::make,
@@ -150,9 +152,16 @@ void Cluster::audit_cached_name(const Xlator& cache, const Gfid& directory) {
 }
 
 /// The mode of the root matters only where bricks check permissions.
+void Cluster::set_volume_id(std::size_t brick) {
+  const Gfid id = volume_.id();
+  const int set = BrickXattrs::of_served_brick().set(path(brick), "trusted.glusterfs.volume-id",
+                                                     id.bytes.data(), id.bytes.size());
+  check(set == 0, "a brick gets the volume's id");
+}
+
 void Cluster::prepare_disk(std::size_t brick, unsigned root_mode) {
   Brick& one = *bricks_[brick];
-  check(one.directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
+  set_volume_id(brick);
   if (shape().is_unprivileged)
     std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
   if (!shape().has_disk_faults()) return;
@@ -210,7 +219,8 @@ void Cluster::kill_brick(std::size_t brick) {
 void Cluster::as_glusterd(std::size_t brick, const std::function<void(const DeadBrick&)>& action) {
   const Descriptor index(::open((path(brick) + "/.glusterfs/indices").c_str(), O_RDONLY));
   const GraphSpec spec = brick_spec(brick);
-  action({.directory = index.get(),
+  action({.xattrs = BrickXattrs::of_served_brick(),
+          .directory = index.get(),
           .mount = std::ranges::find(spec, "vol-index", &XlatorSpec::name)->options.at("mount-id"),
           .was_held_open = true});
 }
@@ -290,7 +300,7 @@ bool Cluster::renew_brick(std::size_t brick) {
   }
   for (const auto& entry : std::filesystem::directory_iterator(path(brick)))
     std::filesystem::remove_all(entry.path());
-  check(bricks_[brick]->directory.set_volume_id(volume_.id()), "a brick gets the volume's id");
+  set_volume_id(brick);
   start_brick(brick);
   if (shape().is_dispersed()) return true;
   constexpr int attempts_max = 20;
@@ -319,7 +329,8 @@ Result<Void> Cluster::replace_disk(std::size_t brick) {
   if (shape().is_dispersed()) return Void{};
   constexpr std::array<char, 12> counters = {0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1};
   const std::string own = "trusted.afr." + Volume::child(brick);
-  check(::setxattr(path(brick).c_str(), own.c_str(), counters.data(), counters.size(), 0) == 0,
+  check(BrickXattrs::of_served_brick().set(path(brick), own.c_str(), counters.data(),
+                                           counters.size()) == 0,
         "a new brick blames itself");
   return blame_new_brick(brick);
 }

@@ -196,6 +196,7 @@ class Cluster {
   void stop_graph(std::size_t brick);
   void begin_boot(Brick& brick);
   void as_glusterd(std::size_t brick, const std::function<void(const DeadBrick&)>& action);
+  void set_volume_id(std::size_t brick);
   void prepare_disk(std::size_t brick, unsigned root_mode);
   Result<Void> blame_new_brick(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);
@@ -212,6 +213,7 @@ class Cluster {
   Trace& trace_;
   XlatorLoader& loader_;
   Volume volume_;
+  const ServedXattrForm xattr_form_;  ///< Also applies to the simulator's own access to bricks.
   std::vector<std::unique_ptr<Brick>> bricks_;
   std::unique_ptr<ThinArbiterHost> thin_arbiter_;
   std::map<std::string, Process*> processes_;  ///< By name; only those that run may be used.

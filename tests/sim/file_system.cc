@@ -1,13 +1,13 @@
 #include "tests/sim/file_system.h"
 
 #include <fcntl.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <utility>
 
+#include "core/brick_xattrs.h"
 #include "core/check.h"
 #include "core/lane.h"
 
@@ -46,7 +46,9 @@ std::string content_of(int fd, std::string data = {}) {
   return data;
 }
 
-bool belongs_to_volume(int fd) { return ::fgetxattr(fd, "trusted.gfid", nullptr, 0) > 0; }
+bool belongs_to_volume(int fd) {
+  return BrickXattrs::of_served_brick().get(fd, "trusted.gfid", nullptr, 0) > 0;
+}
 
 }  // namespace
 

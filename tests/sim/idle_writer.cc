@@ -2,11 +2,11 @@
 #include "tests/sim/idle_writer.h"
 
 #include <fmt/ranges.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <array>
 
+#include "core/brick_xattrs.h"
 #include "tests/sim/copies.h"
 
 namespace ashlar::sim {
@@ -34,7 +34,8 @@ Result<Void> compare(Session& session, const OpenFile& open, const Object& wante
 /// the target of a migration, to which a disperse client of Ashlar 0.3.0 writes without a key.
 bool is_disposable(const std::string& path) {
   std::array<char, 2> role{};
-  return ::lgetxattr(path.c_str(), "trusted.glusterfs.dht.move", role.data(), role.size()) > 0 &&
+  return BrickXattrs::of_served_brick().get(path, "trusted.glusterfs.dht.move", role.data(),
+                                            role.size()) > 0 &&
          role[0] == 'x';
 }
 

@@ -42,6 +42,8 @@ test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
+test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,
+  args: ['--volume', 'replica3+outages,kills,full,user-xattrs', '--seeds', '1-2', '--expect', 'a gfid is stored in the user form'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3,slow,crowd,read-only', '--seeds', '1-2', '--skip', 'worker1,worker2,worker3,worker4,lock-users',
     '--expect', 'names: a request keeps waiting for a slow change', '--expect', 'hundreds of requests wait for one name',

@@ -1,8 +1,6 @@
 // Sends glusterd's quota requests to simulated bricks, and compares their answers.
 #include "tests/sim/quota_audit.h"
 
-#include <sys/xattr.h>
-
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "protocol/quota.h"
 #include "protocol/quota_keys.h"
 
@@ -42,7 +41,8 @@ quota::UsageTable accounts_on_brick(const Cluster& cluster, std::size_t brick) {
     if (at->path().filename() == ".glusterfs")
       at.disable_recursion_pending();
     else if (!at->is_symlink() && at->is_directory() &&
-             ::lgetxattr(at->path().c_str(), "trusted.gfid", gfid.bytes.data(), 16) == 16)
+             BrickXattrs::of_served_brick().get(at->path().native(), "trusted.gfid",
+                                                gfid.bytes.data(), 16) == 16)
       accounts[Account::directory(gfid)] = {};
   }
   return accounts;

@@ -116,6 +116,8 @@ constexpr std::array features = {
             [](const Shape& shape) { return !shape.has_write_delegations; }},
     Feature{"deleted", &Shape::has_deleted_files, 25,
             [](const Shape& shape) { return uses_model(shape) && !shape.has_bin; }},
+    Feature{"user-xattrs", &Shape::has_user_xattrs, 5,
+            [](const Shape& shape) { return !shape.has_write_delegations; }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -55,7 +55,9 @@ struct Shape {
   bool has_bitrot = false;
   bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
   bool is_classic = false;   ///< cluster.atomic-names is off.
-  bool needs_first_brick = false;    ///< Two replicas have cluster.quorum-type auto.
+  bool needs_first_brick = false;  ///< Two replicas have cluster.quorum-type auto.
+  /// The bricks store their xattrs in the user form, and applications make no symbolic links.
+  bool has_user_xattrs = false;
   bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.

@@ -20,10 +20,11 @@ from typing import Any
 
 from campaign import FAULT, PROGRAM, brick_directory, histories
 from failures import FAMILIES, UNKNOWN, symptom_of
-from sweep_plan import LAYOUTS, Series, series_of
+from sweep_plan import LAYOUTS, SWEEPS, USER_FORM, Series, plan_of, series_of
 
 EXPECTED = Path(__file__).resolve().parent / "sweep/expected.txt"
 LOGGED = "sweep: the operation is logged"
+IN_USER_FORM = "a gfid is stored in the user form"
 RECORDED = {"names: all bricks record a change", "names: a quorum votes for a change"}
 
 Trial = dict[str, Any]
@@ -53,13 +54,14 @@ def parse_expected(text: str) -> dict[Failure, str]:
     return expected
 
 
-def run(program: Path, plan: list[Series]) -> Iterator[Trial]:
+def run(program: Path, plan: list[Series], form: str = "") -> Iterator[Trial]:
     """Runs the series of each configuration in one process. After an abort, it continues with the next series."""
     with brick_directory() as bricks:
         for configuration in dict.fromkeys(series.configuration() for series in plan):
             left = [series.text() for series in plan if series.configuration() == configuration]
             while left:
-                command = [program, "--volume", configuration, *(word for one in left for word in ("--sweep", one))]
+                command = [program, "--volume", configuration + form,
+                           *(word for one in left for word in ("--sweep", one))]
                 begun = 0
                 for trial in histories(command, dict(os.environ, TMPDIR=bricks)):
                     begun = left.index(trial["trial"].rpartition(":")[0]) + 1
@@ -71,7 +73,8 @@ def run(program: Path, plan: list[Series]) -> Iterator[Trial]:
 
 def by_series(plan: list[Series], trials: list[Trial]) -> Results:
     return {series: [one for one in trials
-                     if one["volume"] == series.configuration() and one["trial"].startswith(series.text() + ":")]
+                     if one["volume"].removesuffix(USER_FORM) == series.configuration()
+                     and one["trial"].startswith(series.text() + ":")]
             for series in plan}
 
 
@@ -107,6 +110,8 @@ def objections(program: Path, results: Results, expected: dict[Failure, str]) ->
             yield f"ineffective: {' '.join(series)} has met no fault"
         elif series.volume.endswith(",write") and LOGGED not in trials[-1]["marks"]:
             yield f"ineffective: {' '.join(series)} has used no write delegation"
+        elif trials[-1]["volume"].endswith(USER_FORM) and IN_USER_FORM not in trials[-1]["marks"]:
+            yield f"ineffective: {' '.join(series)} has not used the user form"
         elif series.has_records() and RECORDED.isdisjoint(trials[-1]["marks"]):
             yield f"ineffective: {' '.join(series)} has left no record of a change"
 
@@ -118,7 +123,7 @@ def check(layout: str, plan: list[Series], options: argparse.Namespace) -> bool:
     if not options.recorded:
         record.parent.mkdir(exist_ok=True)
         with record.open("w") as file:
-            for trial in run(program, plan):
+            for trial in run(program, plan, USER_FORM if layout.endswith(USER_FORM) else ""):
                 print(json.dumps(trial), file=file, flush=True)
     trials = [json.loads(line) for line in record.read_text().splitlines()]
     results = by_series(plan, trials)
@@ -142,15 +147,15 @@ def main() -> int:
     parser.add_argument("--verbose", action="store_true", help="also print the expected failures and their commands")
     options = parser.parse_intermixed_args()
     if options.list:
-        print(*LAYOUTS, sep="\n")
+        print(*SWEEPS, sep="\n")
         return 0
     if not options.build or not (options.build / PROGRAM).exists():
         parser.error(f"name a build directory that has {PROGRAM}; tools/build --tests makes one")
-    if unknown := [name for name in options.layouts if name not in LAYOUTS]:
-        parser.error(f"there is no layout {unknown[0]!r}; the layouts are {', '.join(LAYOUTS)}")
+    if unknown := [name for name in options.layouts if name not in SWEEPS]:
+        parser.error(f"there is no layout {unknown[0]!r}; the layouts are {' '.join(SWEEPS)}")
     try:
-        plans = {layout: [series for series in series_of(layout) if re.search(options.only, " ".join(series))]
-                 for layout in options.layouts or LAYOUTS}
+        plans = {layout: [series for series in plan_of(layout) if re.search(options.only, " ".join(series))]
+                 for layout in options.layouts or SWEEPS}
         verdicts = [check(layout, plan, options) for layout, plan in plans.items() if plan]
     except (OSError, RuntimeError, ValueError, re.error) as error:
         sys.exit(f"sweep: {error}")

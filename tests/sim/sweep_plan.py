@@ -70,6 +70,11 @@ LAYOUTS = {
 }
 
 
+# These sweeps repeat a layout on bricks whose xattrs have the user form. They expect the same failures.
+USER_FORM = ",user-xattrs"
+SWEEPS = [*LAYOUTS, *(name + USER_FORM for name in ("replica3", "arbiter", "disperse3"))]
+
+
 class Series(NamedTuple):
     """The trials of one operation with one fault, which comes at each point in turn."""
 
@@ -119,3 +124,9 @@ def series_of(name: str) -> Iterator[Series]:
         yield Series(CREATIONS[name], "crash", "create")
     for feature, operations in FEATURES.items():
         yield from combine(f"{name},{feature}", layout.faults_of_features, operations)
+
+
+def plan_of(sweep: str) -> list[Series]:
+    """Returns the series of one of SWEEPS. The user form has no symbolic links and no write delegations."""
+    return [series for series in series_of(sweep.removesuffix(USER_FORM))
+            if not sweep.endswith(USER_FORM) or not (series.operation == "symlink" or series.volume.endswith(",write"))]

@@ -150,7 +150,9 @@ Result<Void> SyncingWorker::create_directory(Session& session) {
 
 Result<Void> SyncingWorker::create(Session& session) {
   const std::string path = new_path(), second_path = new_path();
-  SyncedFile file{.gfid = new_gfid(random_), .is_symlink = random_.one_in(6), .paths = {path}};
+  SyncedFile file{.gfid = new_gfid(random_),
+                  .is_symlink = random_.one_in(6) && !cluster_.shape().has_user_xattrs,
+                  .paths = {path}};
   const bool wants_link = random_.one_in(3) && cluster_.shape().has_links;
   const std::string what = fmt::format("{} {} {}", file.is_symlink ? "symlink" : "create", path,
                                        file.gfid.text().substr(0, 8));

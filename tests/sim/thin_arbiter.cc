@@ -26,7 +26,10 @@ void ThinArbiterHost::start() {
   const GraphSpec spec = {
       {"posix",
        "storage/posix",
-       {{"directory", directory_.path()}, {"health-check-interval", "0"}, {"reserve", "0"}},
+       {{"directory", directory_.path()},
+        {"health-check-interval", "0"},
+        {"reserve", "0"},
+        {"xattr-form", std::string(name_of(BrickXattrs::of_served_brick().form()))}},
        {}},
       {"disk", "test/disk", {}, {"posix"}},
       {"thin-arbiter", "features/thin-arbiter", {}, {"disk"}},

@@ -9,7 +9,9 @@
 #include <filesystem>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "core/check.h"
+#include "core/reached.h"
 #include "tests/sim/brick_directory.h"
 
 namespace ashlar::sim {
@@ -68,7 +70,7 @@ void create_node(const std::string& path, const TreeImage::Node& node) {
   check(::lchown(path.c_str(), st.st_uid, st.st_gid) == 0, "an owner is restored");
   check(S_ISLNK(st.st_mode) || ::chmod(path.c_str(), st.st_mode & 07777) == 0,
         "a mode is restored");
-  for (const auto& [name, value] : xattrs_of(path))
+  for (const auto& [name, value] : stored_xattrs_of(path))
     check(node.xattrs.contains(name) || ::lremovexattr(path.c_str(), name.c_str()) == 0,
           "an xattr is removed");
   for (const auto& [name, value] : node.xattrs)
@@ -78,7 +80,7 @@ void create_node(const std::string& path, const TreeImage::Node& node) {
 
 }  // namespace
 
-std::map<std::string, std::string> xattrs_of(const std::string& path) {
+std::map<std::string, std::string> stored_xattrs_of(const std::string& path) {
   char names[2048];
   const ssize_t size = ::llistxattr(path.c_str(), names, sizeof names);
   check(size >= 0, "the xattrs of a file on a brick can be listed");
@@ -92,6 +94,21 @@ std::map<std::string, std::string> xattrs_of(const std::string& path) {
   return xattrs;
 }
 
+std::map<std::string, std::string> xattrs_of(const std::string& path) {
+  std::map<std::string, std::string> stored = stored_xattrs_of(path), xattrs;
+  if (BrickXattrs::of_served_brick().form() == XattrForm::trusted) return stored;
+  constexpr std::string_view prefix = "user.t.";
+  for (auto& [name, value] : stored) {
+    // XFS shows ACLs under such names.
+    check(!name.starts_with("trusted.") || name.starts_with("trusted.SGI_"),
+          "a brick of the user form stores no trusted.* xattr");
+    if (name == "user.t.gfid") reached("a gfid is stored in the user form");
+    xattrs[name.starts_with(prefix) ? "trusted." + name.substr(prefix.size()) : name] =
+        std::move(value);
+  }
+  return xattrs;
+}
+
 TreeImage TreeImage::of(const std::string& brick) {
   TreeImage image;
   for (std::vector<std::string> left = {""}; !left.empty();) {
@@ -101,7 +118,7 @@ TreeImage TreeImage::of(const std::string& brick) {
     check(::lstat(path.c_str(), &st) == 0, "a name that was listed exists");
     image.names[name] = st.st_ino;
     if (image.nodes.contains(st.st_ino)) continue;
-    Node& node = image.nodes[st.st_ino] = {.st = st, .xattrs = xattrs_of(path)};
+    Node& node = image.nodes[st.st_ino] = {.st = st, .xattrs = stored_xattrs_of(path)};
     if (S_ISLNK(st.st_mode)) node.data = std::filesystem::read_symlink(path);
     if (S_ISDIR(st.st_mode))
       for (std::string& entry : entries_of(brick, name)) left.push_back(std::move(entry));

@@ -25,7 +25,11 @@ struct TreeImage {
   std::map<ino_t, Node> nodes;
 };
 
-/// Returns the xattrs of a path, without following a symbolic link.
+/// Returns the xattrs of a path as they are stored, without following a symbolic link.
+std::map<std::string, std::string> stored_xattrs_of(const std::string& path);
+
+/// The same with the names of the protocol. It aborts if a brick of the user form has stored a
+/// trusted.* xattr. The mapping is repeated here, so that it checks that of the product.
 std::map<std::string, std::string> xattrs_of(const std::string& path);
 
 }  // namespace ashlar::sim

@@ -51,6 +51,7 @@ Volume::Volume(const Shape& shape, RandomStream random, std::string site)
   define_bricks();
   if (shape_.has_thin_arbiter)
     definition_.thin_arbiters = {{.host = thin_arbiter_host, .path = std::string(brick_path)}};
+  if (shape_.has_user_xattrs) definition_.xattr_form = XattrForm::user;
   set_creation_options(definition_);
   set_features();
   if (shape_.has_default_options) {

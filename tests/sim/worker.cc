@@ -331,7 +331,7 @@ void Worker::make(const std::string& path, bool is_dir) {
 void Worker::make_special() {
   const std::string path = free_path();
   const Gfid gfid = new_gfid(random_);
-  const bool is_link = draw(2) == 0;
+  const bool is_link = draw(2) == 0 && !cluster_.shape().has_user_xattrs;
   const Object object{.is_link = is_link, .mode = is_link ? 0777u : 0600u};
   Step step = steps::make(path, gfid, object);
   const std::string what =

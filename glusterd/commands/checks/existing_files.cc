@@ -103,6 +103,18 @@ Outcome<Void> check_names_are_free(Bricks& bricks, const Volume& volume, const B
   return Void{};
 }
 
+std::string reason_for_user_form(const std::vector<Brick>& fresh,
+                                 const NewDirectories& directories) {
+  for (const Brick& brick : fresh) {
+    const Json& contents = directories.at(brick_name(brick));
+    if (flag_in(contents, "lacks_sys_admin"))
+      return fmt::format("glusterd on {} lacks CAP_SYS_ADMIN", brick.host);
+    if (flag_in(contents, "has_user_form"))
+      return fmt::format("{} comes from a server without CAP_SYS_ADMIN", brick_name(brick));
+  }
+  return "";
+}
+
 }  // namespace
 
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
@@ -115,6 +127,7 @@ Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
   };
   for (const Outcome<Void>& listed : parallel(fresh, list)) TRY_VOID(listed);
   FileImport files;
+  files.needs_user_form = reason_for_user_form(fresh, directories);
   const std::vector<std::span<const Brick>> sets = brick_sets(volume);
   for (const std::span<const Brick> set : sets) {
     TRY(const Brick* source, find_brick_with_files(volume, set, directories, is_reset));

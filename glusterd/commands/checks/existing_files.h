@@ -14,6 +14,8 @@ struct FileImport {
   /// The empty replicas of the sets in which another brick has files. They must be blamed.
   std::vector<Brick> empty_replicas;
   std::string warning;  ///< What remains for the administrator to do; empty if there are no files.
+  /// Why a new volume must have xattrs of the user form; empty if it can have the trusted form.
+  std::string needs_user_form = {};
 };
 
 /// Every command that creates a brick calls this before it claims the directory. A node of a

@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 
+#include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
@@ -27,9 +27,8 @@ bool is_taken_on(const Brick& brick, const ReservedName& reserved) {
   const std::string path = fmt::format("{}/{}", brick.path, reserved.name);
   struct stat status{};
   if (::lstat(path.c_str(), &status) != 0) return false;
-  Gfid gfid;
-  return ::lgetxattr(path.c_str(), "trusted.gfid", gfid.bytes.data(), gfid.bytes.size()) < 0 ||
-         !reserved.is_own(gfid);
+  const Gfid gfid = read_gfid_in(brick.path, path);
+  return gfid.is_null() || !reserved.is_own(gfid);
 }
 
 }  // namespace

@@ -31,8 +31,8 @@ std::string mount_of_descriptor(int directory) {
 }
 
 /// Empty if the record cannot be read.
-std::string recovery_text_in(int directory) {
-  return read_recovery_text(directory, RecoveryRecord::file_name).value_or("");
+std::string recovery_text_in(BrickXattrs xattrs, int directory) {
+  return read_recovery_text(xattrs, directory, RecoveryRecord::file_name).value_or("");
 }
 
 /// Succeeds only when the last thread of the brick's process has ended.
@@ -60,7 +60,13 @@ void ExitWatch::watch(const std::shared_ptr<ServiceProcess>& process) {
 }
 
 void ExitWatch::follow(Brick& brick, const ServiceProcess& process, int pid_file) {
-  Descriptor directory = offload([&] { return open_index_directory(process.service().name); });
+  std::optional<BrickXattrs> xattrs;
+  Descriptor directory = offload([&] {
+    const Result<BrickXattrs> found = BrickXattrs::of_root(process.service().name);
+    if (!found) return Descriptor();  // the stop stays unproven
+    xattrs = *found;
+    return open_index_directory(process.service().name);
+  });
   const bool was_running = !try_lock_pid_file(pid_file);
   --opening_;
   changed_.notify_all();
@@ -70,8 +76,10 @@ void ExitWatch::follow(Brick& brick, const ServiceProcess& process, int pid_file
     // error that this sync receives.
     changed_.wait_until([this] { return opening_ == 0; }, lane_.now() + other_disks_wait);
     const StopOutcome outcome = offload([&] {
-      const bool is_own_record = recovery_text_in(directory.get()) != brick.record_before_start;
-      return record_stop_of_dead_brick({.directory = directory.get(),
+      const bool is_own_record =
+          recovery_text_in(*xattrs, directory.get()) != brick.record_before_start;
+      return record_stop_of_dead_brick({.xattrs = *xattrs,
+                                        .directory = directory.get(),
                                         .mount = mount_of_descriptor(directory.get()),
                                         .was_held_open = was_running && is_own_record});
     });
@@ -136,10 +144,11 @@ Outcome<Void> ExitWatch::prepare_start(const std::string& path) {
                     "its disk; if this persists, check the disk",
                     path));
   Brick& brick = bricks_[path];
-  const Result<bool> has_lost = offload([&] {
+  const Result<bool> has_lost = offload([&]() -> Result<bool> {
+    TRY(const BrickXattrs xattrs, BrickXattrs::of_root(path));
     const Descriptor directory = open_index_directory(path);
-    brick.record_before_start = recovery_text_in(directory.get());
-    return record_loss_since_stop({directory.get(), mount_of_descriptor(directory.get())},
+    brick.record_before_start = recovery_text_in(xattrs, directory.get());
+    return record_loss_since_stop({xattrs, directory.get(), mount_of_descriptor(directory.get())},
                                   brick.outcome.value_or(StopOutcome::unproven));
   });
   if (has_lost.value_or(false) && brick.outcome != StopOutcome::failure_not_recorded)

@@ -9,6 +9,7 @@ import os
 import random
 import struct
 
+from lib import xattr_form
 from lib.case import expect_errno
 
 ANNA, BEN = 1001, 1002
@@ -100,6 +101,8 @@ def _build_annas(home):
     for number in range(50):  # as many as fit on ext4
         os.setxattr(home / "xattrs", f"user.key{number}", bytes([number, 0, 255]))
     os.setxattr(home / "old name", "user.note", b"of a directory")
+    if xattr_form.is_user():
+        return
     (home / "symlink").symlink_to(f"{LATIN_1}/two words")
     os.mkfifo(home / "pipe", 0o640)
     for name in ("symlink", "pipe"):

@@ -27,7 +27,7 @@ class BrickDirectory : public testing::Test {
   std::string path(const std::string& name) const { return directory_.path() + "/" + name; }
   Brick at(const std::string& name) const { return brick(path(name)); }
   std::string prepare_error(Brick one, bool force) const {
-    const Outcome<Void> done = prepare_brick(one, path("workdir"), force);
+    const Outcome<Void> done = prepare_brick(one, XattrForm::trusted, path("workdir"), force);
     return done ? "" : done.error().text;
   }
 
@@ -36,11 +36,11 @@ class BrickDirectory : public testing::Test {
 
 TEST_F(BrickDirectory, IsMadeAndMarkedAndStarts) {
   Brick one = at("b");
-  ASSERT_TRUE(prepare_brick(one, path("workdir"), true));
+  ASSERT_TRUE(prepare_brick(one, XattrForm::trusted, path("workdir"), true));
   EXPECT_TRUE(fs::is_directory(path("b")));
   EXPECT_EQ(one.real_path, real_path_of(path("b")));
   EXPECT_NE(one.fsid, 0u);
-  ASSERT_TRUE(claim_brick_directory(one, volume_id, false));
+  ASSERT_TRUE(claim_brick_directory(one, volume_id, XattrForm::trusted, false));
   EXPECT_TRUE(fs::is_directory(path("b/.glusterfs")));
   const Volume volume{.name = "v", .id = volume_id};
   EXPECT_TRUE(check_brick_start(volume, one, false).value());
@@ -48,12 +48,12 @@ TEST_F(BrickDirectory, IsMadeAndMarkedAndStarts) {
 
 TEST_F(BrickDirectory, OfAnotherUseIsRefused) {
   fs::create_directories(path("used/below"));
-  ASSERT_TRUE(claim_brick_directory(at("used"), other_id, false));
+  ASSERT_TRUE(claim_brick_directory(at("used"), other_id, XattrForm::trusted, false));
   std::ofstream(path("file")) << "x";
   const std::string used = path("used");
   // /tmp may be the root file system or not: the checks of places are `force`d away, the rest tried
   // by what they do.
-  EXPECT_EQ(claim_brick_directory(at("used"), volume_id, false).error().text,
+  EXPECT_EQ(claim_brick_directory(at("used"), volume_id, XattrForm::trusted, false).error().text,
             used + " is already part of a volume");
   EXPECT_EQ(prepare_error(at("file"), true),
             "The provided path " + path("file") + " which is already present, is not a directory");
@@ -63,7 +63,8 @@ TEST_F(BrickDirectory, OfAnotherUseIsRefused) {
   fs::create_directory(path("workdir"));
   EXPECT_EQ(prepare_error(at("workdir/b"), true),
             "Brick isn't allowed to be created inside glusterd's working directory.");
-  EXPECT_TRUE(claim_brick_directory(at("used"), volume_id, true)) << "force takes it over";
+  EXPECT_TRUE(claim_brick_directory(at("used"), volume_id, XattrForm::trusted, true))
+      << "force takes it over";
 }
 
 TEST_F(BrickDirectory, ThatDoesNotFitItsVolumeDoesNotStart) {
@@ -78,7 +79,7 @@ TEST_F(BrickDirectory, ThatDoesNotFitItsVolumeDoesNotStart) {
   EXPECT_FALSE(check_brick_start(volume, at("gone"), true).value());
   EXPECT_TRUE(check_brick_start(volume, at("b"), true).value());
   EXPECT_TRUE(has_id(path("b"))) << "force writes the id";
-  ASSERT_TRUE(claim_brick_directory(at("b"), other_id, true));
+  ASSERT_TRUE(claim_brick_directory(at("b"), other_id, XattrForm::trusted, true));
   EXPECT_EQ(check_brick_start(volume, at("b"), true).error().text,
             "Volume id mismatch for brick solo:" + path("b") + ". Expected volume id " +
                 volume_id.text() + ", volume id " + other_id.text() + " found");
@@ -92,8 +93,8 @@ TEST_F(BrickDirectory, IsLeftAsItWasWhenTheCreationIsUndone) {
   CreationJournal journal(disk, directory_.path());
   ASSERT_TRUE(journal.begin(volume_id, {at("new"), at("old")}));
   for (Brick one : {at("new"), at("old")}) {
-    ASSERT_TRUE(prepare_brick(one, path("workdir"), true));
-    ASSERT_TRUE(claim_brick_directory(one, volume_id, true));
+    ASSERT_TRUE(prepare_brick(one, XattrForm::trusted, path("workdir"), true));
+    ASSERT_TRUE(claim_brick_directory(one, volume_id, XattrForm::trusted, true));
   }
   CreationJournal later(disk, directory_.path());
   EXPECT_EQ(later.unresolved(), std::vector{volume_id});
@@ -111,8 +112,8 @@ TEST_F(BrickDirectory, KeepsItsMarkWhenTheVolumeExistsOrTheDirectoryIsAnothers) 
   CreationJournal journal(disk, directory_.path());
   ASSERT_TRUE(journal.begin(volume_id, {at("b")}));
   Brick one = at("b");
-  ASSERT_TRUE(prepare_brick(one, path("workdir"), true));
-  ASSERT_TRUE(claim_brick_directory(one, volume_id, true));
+  ASSERT_TRUE(prepare_brick(one, XattrForm::trusted, path("workdir"), true));
+  ASSERT_TRUE(claim_brick_directory(one, volume_id, XattrForm::trusted, true));
   ClusterState state = empty_state();
   CreateVolume command = create("v", {one});
   command.volume.id = volume_id;

@@ -16,7 +16,9 @@ TEST(RecoveryRecord, CountsAsUnverifiedUnlessTheFileIsWholeAndSaysOtherwise) {
   const std::string path = testing::TempDir() + "recovery-" + std::to_string(::getpid());
   const auto is_unverified = [&](const std::string& text) {
     std::ofstream(path) << text;
-    return read_recovery_record(AT_FDCWD, path.c_str()).value_or(RecoveryRecord{}).is_unverified;
+    return read_recovery_record(BrickXattrs(XattrForm::trusted), AT_FDCWD, path.c_str())
+        .value_or(RecoveryRecord{})
+        .is_unverified;
   };
   const std::string verified = RecoveryRecord{.checkpoint_s = 7, .token = 1}.encode();
   EXPECT_FALSE(is_unverified(verified));
@@ -25,7 +27,7 @@ TEST(RecoveryRecord, CountsAsUnverifiedUnlessTheFileIsWholeAndSaysOtherwise) {
   EXPECT_TRUE(is_unverified(verified.substr(0, 100)));
   EXPECT_TRUE(is_unverified(std::string(RecoveryRecord::file_bytes, '\0')));
   std::filesystem::remove(path);
-  EXPECT_FALSE(read_recovery_record(AT_FDCWD, path.c_str()));
+  EXPECT_FALSE(read_recovery_record(BrickXattrs(XattrForm::trusted), AT_FDCWD, path.c_str()));
 }
 
 class DeadBrickTest : public testing::Test {
@@ -37,10 +39,12 @@ class DeadBrickTest : public testing::Test {
   void TearDown() override { std::filesystem::remove_all(path); }
   StopOutcome stop(const RecoveryRecord& left, const std::string& mount, bool was_held_open) const {
     std::ofstream(path + "/recovery") << left.encode();
-    return record_stop_of_dead_brick({directory.get(), mount, was_held_open});
+    return record_stop_of_dead_brick(
+        {BrickXattrs(XattrForm::trusted), directory.get(), mount, was_held_open});
   }
   RecoveryRecord record() const {
-    return read_recovery_record(directory.get(), "recovery").value();
+    return read_recovery_record(BrickXattrs(XattrForm::trusted), directory.get(), "recovery")
+        .value();
   }
 
   std::string path = "/dev/shm/dead-brick-XXXXXX";  // a sync of tmpfs disturbs no other test

@@ -1,12 +1,12 @@
 // Counts a brick while it is in use. The count walks the gfid handles instead of the directory
 // tree, because a rename cannot move a handle past the walk.
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <mutex>
 #include <span>
 
+#include "core/brick_xattrs.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/features/accounting/tracker.h"
@@ -171,7 +171,8 @@ Result<Tracker::Charges> Tracker::read_batch(Count& count) {
     const auto read_all = [&] {
       Reads reads;
       for (const HandleWalk::Handle& handle : step)
-        reads.emplace_back(handle.gfid, read_charge(brick_, handle_path(brick_, handle.gfid)));
+        reads.emplace_back(handle.gfid, read_charge(BrickXattrs::of_served_brick(), brick_,
+                                                    handle_path(brick_, handle.gfid)));
       return reads;
     };
     for (const auto& [gfid, charge] : offload(read_all, Priority::low))
@@ -216,7 +217,8 @@ Result<Tracker::Names> Tracker::search_names(const std::vector<Gfid>& files,
     const std::string directory = std::move(pending.back()) + "/";
     pending.pop_back();
     Gfid parent;
-    if (::getxattr(directory.c_str(), "trusted.gfid", parent.bytes.data(), parent.bytes.size()) < 0)
+    if (BrickXattrs::of_served_brick().get(directory, "trusted.gfid", parent.bytes.data(),
+                                           parent.bytes.size()) < 0)
       return Void{};  // it is gone, or is not part of the volume
     TRY(const std::vector<std::string> names, list_directory(directory));
     for (const std::string& name : names) {

@@ -150,8 +150,10 @@ Result<Charge> Tracker::read_file(const Gfid& gfid, std::vector<std::string> new
 }
 
 Result<Charge> Tracker::read_handle(const Gfid& gfid, std::vector<std::string>& unrecorded) {
-  TRY(Charge charge,
-      offload_brief([&] { return read_charge(brick_, handle_path(brick_, gfid), unrecorded); }));
+  TRY(Charge charge, offload_brief([&] {
+        return read_charge(BrickXattrs::of_served_brick(), brick_, handle_path(brick_, gfid),
+                           unrecorded);
+      }));
   // Too many xattrs do not make the charge uncertain, because the relevant ones are read by name.
   if (charge.xattr_error != Errno::ok && charge.xattr_error != static_cast<Errno>(E2BIG))
     report_unreadable(gfid, Error(charge.xattr_error));

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include <string>
 #include <utility>
 
+#include "core/brick_xattrs.h"
 #include "core/files.h"
 #include "core/log.h"
 #include "core/sync.h"
@@ -76,7 +76,10 @@ class ClockHistory {
   /// A journal of an earlier release has no record.
   void load() {
     std::array<char, 80> text{};
-    offload([&] { return ::getxattr(directory_.c_str(), xattr, text.data(), text.size() - 1); });
+    offload([&] {
+      return BrickXattrs::of_served_brick().get(directory_ + '/', xattr, text.data(),
+                                                text.size() - 1);
+    });
     if (std::istringstream in(text.data()); !(in >> latest_s_ >> low_s_ >> high_s_))
       latest_s_ = low_s_ = high_s_ = 0;
     is_loaded_ = true;
@@ -87,7 +90,9 @@ class ClockHistory {
     const std::string text = fmt::format("{} {} {}", latest_s_, low_s_, high_s_);
     const Errno stored = offload([&] {
       const Descriptor file(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-      return file && ::fsetxattr(file.get(), xattr, text.data(), text.size(), 0) == 0 &&
+      return file &&
+                     BrickXattrs::of_served_brick().set(file.get(), xattr, text.data(),
+                                                        text.size()) == 0 &&
                      (!is_jump || ::fsync(file.get()) == 0)
                  ? Errno::ok
                  : last_errno();

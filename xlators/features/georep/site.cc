@@ -85,13 +85,18 @@ Result<Iatt> Site::create(const Name& name, const Iatt& like, const std::string&
     xdata.set_bytes(keys::future_name, future_name->name);
   }
   const Loc place = loc(name);
-  TRY(const EntryReply made,
+  const Result<EntryReply> made =
       like.is_dir() ? send(Mkdir{.loc = place, .mode = 0700, .xdata = xdata})
       : like.is_link()
           ? send(Symlink{.loc = place, .linkname = target, .xdata = xdata})
           : send(Mknod{
-                .loc = place, .dev = like.device(), .mode = like.type() | 0600, .xdata = xdata}));
-  return made.stat;
+                .loc = place, .dev = like.device(), .mode = like.type() | 0600, .xdata = xdata});
+  if (made) return made->stat;
+  if (made.error() != Errno::perm || like.is_dir() || like.type() == S_IFREG)
+    return std::unexpected(made.error());
+  return fail(Errno::perm, "georep",
+              "the secondary refuses this symbolic link or special file, as a volume with user.* "
+              "xattrs does; remove it from the primary");
 }
 
 Result<Void> Site::link(const Iatt& object, const Name& name) {

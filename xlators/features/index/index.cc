@@ -2,12 +2,12 @@
 #include "index.h"
 
 #include <fcntl.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <limits>
 #include <ranges>
 
+#include "core/brick_xattrs.h"
 #include "protocol/bitrot.h"
 #include "protocol/brick/late_mark.h"
 #include "protocol/cluster/heal_stamp.h"
@@ -193,7 +193,8 @@ Result<typename F::Reply> Index::pass_creation(Call& call, F& op) {
   ++created_by_heal_;
   const Errno stored = offload_brief([this, stamp = current_heal_stamp()] {
     const std::string name(heal_stamp::key.text);
-    const int set = ::setxattr(store_.base().c_str(), name.c_str(), stamp.data(), stamp.size(), 0);
+    const int set = BrickXattrs::of_served_brick().set(store_.base() + '/', name.c_str(),
+                                                       stamp.data(), stamp.size());
     return set == 0 ? Errno::ok : last_errno();
   });
   if (stored != Errno::ok)

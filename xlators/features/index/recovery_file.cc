@@ -12,14 +12,16 @@ Errno RecoveryFile::open(const std::string& directory) {
 }
 
 Errno RecoveryFile::write(const RecoveryRecord& record) const {
-  return write_recovery_record(directory_.get(), RecoveryRecord::file_name, record,
-                               SyncPolicy::contents_and_name);
+  return write_recovery_record(BrickXattrs::of_served_brick(), directory_.get(),
+                               RecoveryRecord::file_name, record, SyncPolicy::contents_and_name);
 }
 
 Errno RecoveryFile::invalidate() const {
   const Descriptor file(::openat(directory_.get(), RecoveryRecord::file_name,
                                  O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
-  if (!file || (::fremovexattr(file.get(), RecoveryRecord::xattr_name) != 0 && errno != ENODATA))
+  if (!file ||
+      (BrickXattrs::of_served_brick().remove(file.get(), RecoveryRecord::xattr_name) != 0 &&
+       errno != ENODATA))
     return last_errno();
   return ::fsync(file.get()) == 0 ? Errno::ok : last_errno();
 }

@@ -18,7 +18,8 @@ class RecoveryFile {
   Errno open(const std::string& directory);
   /// See read_recovery_record().
   std::optional<RecoveryRecord> read() const {
-    return read_recovery_record(directory_.get(), RecoveryRecord::file_name);
+    return read_recovery_record(BrickXattrs::of_served_brick(), directory_.get(),
+                                RecoveryRecord::file_name);
   }
   /// Returns when the record is on the disk.
   Errno write(const RecoveryRecord& record) const;

@@ -66,6 +66,9 @@ Result<Void> Posix::init() {
   const std::string boot = boot_id(lane());
   std::optional<std::uint32_t> generation;
   if (options.has_checksums) generation = static_cast<std::uint32_t>(lane().random());
+  std::optional<XattrForm> form;
+  for (const XattrForm one : {XattrForm::trusted, XattrForm::user})
+    if (options.xattr_form == name_of(one)) form = one;
   Result<std::unique_ptr<Brick>> brick = offload([&] {
     return Brick::open(
         {.name = name(),
@@ -80,7 +83,8 @@ Result<Void> Posix::init() {
          .has_gfid2path = options.gfid2path,
          .has_pgfid = options.update_link_count_parent,
          .may_hold_files =
-             std::ranges::count(graph().spec(), held_files::holder_type, &XlatorSpec::type) > 0},
+             std::ranges::count(graph().spec(), held_files::holder_type, &XlatorSpec::type) > 0,
+         .xattr_form = form},
         log_);
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));

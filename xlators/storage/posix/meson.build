@@ -12,7 +12,7 @@ posix_sources = files(
   'metadata/xattr_room.cc', 'metadata/xattrop.cc', 'metadata/xattrs.cc',
   'snapshots/brick_copy.cc', 'snapshots/capture.cc', 'snapshots/copier.cc', 'snapshots/crawl.cc',
   'snapshots/heal_marks.cc',
-  'checksums/file_length.cc', 'backend/xfs_xattr_names.cc',
+  'checksums/file_length.cc', 'backend/user_form.cc', 'backend/xfs_xattr_names.cc',
   'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc',
   'entry/sorted_directories.cc', 'backend/file_system.cc', 'fragments/undo_slots.cc',
   'recent/recent_index.cc', 'recent/listing.cc', 'backend/name_changes.cc', 'entry/held_files.cc',

@@ -10,6 +10,7 @@ namespace ashlar::posix {
 struct Options {
   std::string directory;
   std::string volume_id;
+  std::string xattr_form = "any";
   std::string glusterd_uuid;
   bool undo_slots = true;
   std::string hostname;
@@ -50,6 +51,8 @@ struct Options {
   static constexpr auto keys = std::tuple{
       key("directory", &Options::directory, "The brick directory"),
       key("volume-id", &Options::volume_id, "UUID that the brick directory must carry"),
+      key("xattr-form", &Options::xattr_form, "The form that the brick's xattrs must have")
+          .one_of("any|trusted|user"),
       key("glusterd-uuid", &Options::glusterd_uuid, "UUID of this node's glusterd"),
       key("undo-slots", &Options::undo_slots,
           "Make undo logs durable in a way that releases before 0.4.0 do not read"),

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/brick_xattrs.h"
 #include "core/files.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
@@ -65,7 +66,8 @@ struct HandleName {
 };
 
 /// One object on the backend for the length of an operation: an open descriptor, or a name below
-/// one. The calls by name do not follow symbolic links.
+/// one. The calls by name do not follow symbolic links. The names of xattrs are those of the
+/// protocol, whatever the form of the brick.
 class Node {
  public:
   Node() = default;
@@ -165,6 +167,8 @@ struct BrickConfig {
   std::function<std::int64_t()> now_s = {};      ///< Returns the seconds since 1970, on any thread.
   bool has_gfid2path = true, has_pgfid = false;  ///< The kinds of back references that it keeps.
   bool may_hold_files = false;                   ///< See protocol/brick/held_files.h.
+  /// If set, the root's volume ID must have this form. It is also the form of a root without one.
+  std::optional<XattrForm> xattr_form = {};
 };
 
 /// The only name of a file, which a request is about to remove or replace.
@@ -193,6 +197,7 @@ class Brick {
   int private_dir() const { return private_.get(); }
   int unlink_dir() const { return unlink_.get(); }
   int landfill() const { return landfill_.get(); }
+  XattrForm xattr_form() const { return xattr_form_; }
   dev_t device() const { return device_; }
   const FileSystem& file_system() const { return file_system_; }
   bool has_ordered_journal() const { return file_system_.has_ordered_journal; }
@@ -289,6 +294,7 @@ class Brick {
   explicit Brick(BrickConfig config);
   Result<Void> check_directory();
   Result<Void> check_xattrs();
+  Result<Void> adopt_xattr_form();
   Result<Void> check_volume_id();
   Result<Void> check_root_gfid();
   Result<Void> open_private(const Log& log);
@@ -304,6 +310,8 @@ class Brick {
   Result<Void> restore_handle(const LastName& file, bool is_held) const;
 
   BrickConfig config_;
+  XattrForm xattr_form_ = XattrForm::trusted;
+  std::optional<ServedXattrForm> served_form_;
   Descriptor root_;
   SharedFd shared_root_;
   Descriptor private_, unlink_, landfill_;

@@ -1,6 +1,7 @@
 // Opens a brick directory: the checks at start-up, and the creation of .glusterfs.
 #include <dirent.h>
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/resource.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -55,6 +56,7 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   std::unique_ptr<Brick> brick(new Brick(std::move(config)));
   TRY_VOID(brick->check_directory());
   TRY_VOID(brick->check_xattrs());
+  TRY_VOID(brick->adopt_xattr_form());
   TRY_VOID(brick->check_volume_id());
   TRY_VOID(brick->check_root_gfid());
   raise_descriptor_limit(log);
@@ -102,12 +104,29 @@ Result<Void> Brick::check_directory() {
 }
 
 Result<Void> Brick::check_xattrs() {
-  char byte;
-  if (::fgetxattr(root(), "user.x", &byte, 1) >= 0 || errno != EOPNOTSUPP) return Void{};
+  if (Node::of_fd(root()).get_xattr("user.x", nullptr, 0) != -EOPNOTSUPP) return Void{};
   if (!config_.mandate_attribute) return Void{};
   return fail(Errno::opnotsupp,
               "the file system of " + path() +
                   " has no extended attributes; use one that has, such as XFS or ext4");
+}
+
+Result<Void> Brick::adopt_xattr_form() {
+  const Result<std::optional<XattrForm>> found = read_xattr_form(path() + '/');
+  if (!found) return fail(found.error().code, found.error().detail);
+  xattr_form_ = found->value_or(config_.xattr_form.value_or(XattrForm::trusted));
+  if (xattr_form_ != config_.xattr_form.value_or(xattr_form_))
+    return fail(Errno::inval,
+                fmt::format("the brick directory {} has xattrs of the {} form, but its volume has "
+                            "the {} form; check which disk is mounted there",
+                            path(), name_of(xattr_form_), name_of(*config_.xattr_form)));
+  if (xattr_form_ == XattrForm::user)
+    if (const Result<Void> able = check_user_form_capabilities(); !able)
+      return fail(able.error().code, able.error().detail);
+  if (served_form_.emplace(xattr_form_)) return Void{};
+  return fail(Errno::inval,
+              "this process already serves a brick with another form of xattrs than " + path() +
+                  "; give each brick its own process");
 }
 
 Result<Void> Brick::check_volume_id() {
@@ -151,7 +170,8 @@ Result<Void> Brick::check_root_gfid() {
   if (code == Errno::ok) return Void{};
   if (code == Errno::opnotsupp || code == Errno::perm)
     return fail(code, "cannot use trusted.* xattrs on " + path() + because(code) +
-                          "; a brick needs a file system that has them, and root's privileges");
+                          "; a brick needs a file system that has them, and root's privileges, "
+                          "including CAP_SYS_ADMIN");
   return fail(code, "cannot read or set trusted.gfid of " + path() + because(code));
 }
 

@@ -34,6 +34,8 @@ bool answered(long outcome) {
   return false;
 }
 
+XattrForm served_form() { return BrickXattrs::of_served_brick().form(); }
+
 ssize_t or_minus_errno(ssize_t outcome) { return outcome < 0 ? -errno : outcome; }
 Errno as_errno(long outcome) { return outcome < 0 ? last_errno() : Errno::ok; }
 
@@ -86,16 +88,18 @@ Errno Node::open_and_stat(struct stat& st) {
 }
 
 ssize_t Node::get_xattr(const char* name, void* value, std::size_t size) const {
-  if (fd_ >= 0) return or_minus_errno(::fgetxattr(fd_, name, value, size));
+  const StoredName stored(served_form(), name);
+  if (!stored) return -ENODATA;
+  if (fd_ >= 0) return or_minus_errno(::fgetxattr(fd_, stored.c_str(), value, size));
   if (has_xattrat.load(std::memory_order_relaxed)) {
     XattrArgs args{.value = reinterpret_cast<std::uint64_t>(value),
                    .size = static_cast<std::uint32_t>(size),
                    .flags = 0};
-    const long got = ::syscall(getxattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW, name,
-                               &args, sizeof args);
+    const long got = ::syscall(getxattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW,
+                               stored.c_str(), &args, sizeof args);
     if (answered(got)) return or_minus_errno(got);
   }
-  return or_minus_errno(::lgetxattr(path().c_str(), name, value, size));
+  return or_minus_errno(::lgetxattr(path().c_str(), stored.c_str(), value, size));
 }
 
 Result<std::string> Node::get_xattr(const char* name) const {
@@ -127,26 +131,31 @@ Errno Node::set_xattr(const char* name, std::string_view value, int flags) const
 }
 
 Errno Node::set_xattr_once(const char* name, std::string_view value, int flags) const {
-  if (fd_ >= 0) return as_errno(::fsetxattr(fd_, name, value.data(), value.size(), flags));
+  const StoredName stored(served_form(), name);
+  if (!stored) return Errno::perm;
+  if (fd_ >= 0)
+    return as_errno(::fsetxattr(fd_, stored.c_str(), value.data(), value.size(), flags));
   if (has_xattrat.load(std::memory_order_relaxed)) {
     XattrArgs args{.value = reinterpret_cast<std::uint64_t>(value.data()),
                    .size = static_cast<std::uint32_t>(value.size()),
                    .flags = static_cast<std::uint32_t>(flags)};
-    const long done = ::syscall(setxattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW, name,
-                                &args, sizeof args);
+    const long done = ::syscall(setxattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW,
+                                stored.c_str(), &args, sizeof args);
     if (answered(done)) return as_errno(done);
   }
-  return as_errno(::lsetxattr(path().c_str(), name, value.data(), value.size(), flags));
+  return as_errno(::lsetxattr(path().c_str(), stored.c_str(), value.data(), value.size(), flags));
 }
 
 Errno Node::remove_xattr(const char* name) const {
-  if (fd_ >= 0) return as_errno(::fremovexattr(fd_, name));
+  const StoredName stored(served_form(), name);
+  if (!stored) return Errno::perm;
+  if (fd_ >= 0) return as_errno(::fremovexattr(fd_, stored.c_str()));
   if (has_xattrat.load(std::memory_order_relaxed)) {
     const long done =
-        ::syscall(removexattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW, name);
+        ::syscall(removexattrat_number, dirfd_, name_.c_str(), AT_SYMLINK_NOFOLLOW, stored.c_str());
     if (answered(done)) return as_errno(done);
   }
-  return as_errno(::lremovexattr(path().c_str(), name));
+  return as_errno(::lremovexattr(path().c_str(), stored.c_str()));
 }
 
 ssize_t Node::list_into(char* list, std::size_t size) const {
@@ -161,8 +170,9 @@ ssize_t Node::list_into(char* list, std::size_t size) const {
 
 Result<std::vector<std::string>> Node::list_xattrs() const {
   Result<std::vector<std::string>> all = list_xattrs_within_limit();
-  if (!all && all.error() == Errno::toobig) return xfs_xattr_names(*this);
-  return all;
+  if (all || all.error() != Errno::toobig) return all;
+  TRY(std::vector<std::string> stored, xfs_xattr_names(*this));
+  return visible_xattr_names(served_form(), std::move(stored));
 }
 
 Result<std::vector<std::string>> Node::list_xattrs_within_limit() const {
@@ -174,14 +184,7 @@ Result<std::vector<std::string>> Node::list_xattrs_within_limit() const {
   }
   // The block layer reports a medium error as ENODATA, which callers would take for "absent".
   if (got < 0) return fail(got == -ENODATA ? Errno::io : static_cast<Errno>(-got));
-  std::vector<std::string> all;
-  std::string_view left(list.data(), static_cast<std::size_t>(got));
-  while (!left.empty()) {
-    const std::size_t length = std::min(left.find('\0'), left.size());
-    all.emplace_back(left.substr(0, length));
-    left.remove_prefix(std::min(length + 1, left.size()));
-  }
-  return all;
+  return parse_xattr_list(served_form(), {list.data(), static_cast<std::size_t>(got)});
 }
 
 Errno Node::chown(std::uint32_t uid, std::uint32_t gid) const {

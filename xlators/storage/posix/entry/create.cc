@@ -6,6 +6,7 @@
 #include "protocol/brick/initial_times.h"
 #include "protocol/entry_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
@@ -22,8 +23,10 @@ void warn_unless_set(const Creation& creation, const char* what, Errno outcome) 
 
 /// A refusal of the xattr is only logged, because requests also carry keys that are no xattrs of
 /// this object. A disk error fails the creation: the object would lack its ACL, layout or linkto.
+/// So does a name that the brick's form does not allow.
 Result<Void> set_initial_xattr(const Creation& creation, const Node& node, const std::string& name,
                                std::string_view value, int flags) {
+  TRY_VOID(check_xattr_is_storable(creation.brick, creation.log, name));
   Errno set = creation.call.is_internal()
                   ? Errno::ok
                   : check_xattr_room(creation.brick, node, name, value.size());
@@ -295,6 +298,7 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   if (op.linkname.empty()) return raise(Errno::noent);
+  TRY_VOID(check_type_is_storable(*brick_, log_, S_IFLNK, op.loc.name));
   TRY(const Gfid gfid, requested_gfid(call, op.xdata));
   Target parent(*this, op.loc.parent);
   NewObject made(*this, gfid);

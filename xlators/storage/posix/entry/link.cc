@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 
@@ -71,6 +72,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
   const Settings& settings = *settings_;
   const std::uint32_t type = op.mode & S_IFMT ? op.mode & S_IFMT : S_IFREG;
   if (type == S_IFDIR || type == S_IFLNK) return raise(Errno::inval, "use mkdir or symlink");
+  TRY_VOID(check_type_is_storable(*brick_, log_, type, op.loc.name));
   const std::string& name_below = op.loc.name;
   const bool may_exist = op.xdata.contains(keys::internal_fop);
   // Heal relinks a file that was unlinked while open, so that its clients keep using the same file.

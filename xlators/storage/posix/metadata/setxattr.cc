@@ -6,6 +6,7 @@
 #include <array>
 
 #include "protocol/disperse_keys.h"
+#include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/acl_text.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -118,6 +119,8 @@ void add_attributes(const Iatt& before, const Iatt& after, Dict& reply) {
 template <class F>
 Result<XdataReply> Posix::set_xattrs(Call& call, F& op, Target& target) {
   constexpr bool is_by_fd = FdFop<F>;
+  for (const auto& [key, value] : op.dict)
+    TRY_VOID(check_xattr_is_storable(*brick_, log_, key.text()));
   TRY_VOID(check_space(call, op.xdata));
   const Settings& settings = *settings_;
   auto set = [&]() -> Result<XdataReply> {
@@ -187,6 +190,7 @@ template <class F>
 Result<XdataReply> Posix::remove_xattrs(Call& call, F& op, Target& target) {
   const bool is_bulk = op.name_.empty();
   if (is_identity(op.name_)) return raise(Errno::perm);
+  TRY_VOID(check_xattr_is_storable(*brick_, log_, op.name_));
   for (const auto& [key, value] : op.xdata)
     if (is_bulk && is_identity(key.text())) return raise(Errno::perm);
   return offload_brief([&]() -> Result<XdataReply> {

@@ -119,7 +119,8 @@ Result<Void> BrickCopy::create() {
                           .directory = created_,
                           .volume_id = {},
                           .boot_id = request_.boot_id,
-                          .checksum_generation = {}},
+                          .checksum_generation = {},
+                          .xattr_form = source_.xattr_form()},
                          log_));
   return Void{};
 }

@@ -85,7 +85,9 @@ class RecentChangesTest : public GroupTest {
     return state_path(brick, text.substr(0, 2) + '/' + text.substr(2, 2) + '/' + text);
   }
   RecoveryRecord record_of(std::size_t brick) const {
-    return read_recovery_record(AT_FDCWD, state_path(brick, "indices/recovery").c_str()).value();
+    return read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD,
+                                state_path(brick, "indices/recovery").c_str())
+        .value();
   }
 
   SimGroup* group = nullptr;

@@ -58,8 +58,9 @@ class RevertedBrickTest : public GroupTest {
   std::string reverted() const {
     std::string numbers;
     for (std::size_t brick = 0; brick < group->size(); ++brick) {
-      const RecoveryRecord record =
-          read_recovery_record(AT_FDCWD, index_file(brick, "recovery").c_str()).value();
+      const RecoveryRecord record = read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD,
+                                                         index_file(brick, "recovery").c_str())
+                                        .value();
       if (record.is_unverified && record.checkpoint_s == peer_counts::reverted_checkpoint_s)
         numbers += std::to_string(brick);
     }

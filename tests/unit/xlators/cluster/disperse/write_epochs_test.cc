@@ -92,7 +92,8 @@ TEST_F(WriteEpochsTest, NeitherAWrongTimeNorAnUnreadableRecordCausesARollback) {
       for (std::size_t brick = 0; brick < group.size(); ++brick) {
         const std::string path = scene.path(brick, record_name);
         RecoveryRecord record =
-            read_recovery_record(AT_FDCWD, path.c_str()).value_or(RecoveryRecord{});
+            read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD, path.c_str())
+                .value_or(RecoveryRecord{});
         record.checkpoint_s -= std::chrono::seconds(30 * 24h).count();
         put_data(path, is_readable ? record.encode() : "");
       }
@@ -199,7 +200,8 @@ TEST_F(WriteEpochsTest, TheTimesInAMarkLeadAnEarlierReleaseToTheSameFragments) {
     group.start_all();
     settle();
     make_file(scene.client, "later", scene.content);
-    const RecoveryRecord record = read_recovery_record(AT_FDCWD, scene.path(0, record_name).c_str())
+    const RecoveryRecord record = read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD,
+                                                       scene.path(0, record_name).c_str())
                                       .value_or(RecoveryRecord{});
     for (const std::string name : {"covered", "lost", "later"}) {
       const SyncMark mark =

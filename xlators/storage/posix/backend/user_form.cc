@@ -1,0 +1,48 @@
+// Refuses the objects and xattrs that a brick cannot store in its form.
+#include "xlators/storage/posix/backend/user_form.h"
+
+#include <fmt/format.h>
+
+#include "core/name_text.h"
+
+namespace ashlar::posix {
+namespace {
+
+std::unexpected<Error> refuse_for_form(const Brick& brick, const Log& log, std::string reason) {
+  log.warning("{}", reason);
+  return brick.fail(Errno::perm, std::move(reason));
+}
+
+/// The kernel leaves the two exceptions to CAP_SETFCAP and to the security module.
+bool needs_sys_admin(std::string_view xattr) {
+  return xattr.starts_with("security.") && xattr != "security.capability" &&
+         xattr != "security.selinux";
+}
+
+}  // namespace
+
+Result<Void> check_type_is_storable(const Brick& brick, const Log& log, std::uint32_t type,
+                                    std::string_view name) {
+  if (brick.xattr_form() == XattrForm::trusted || S_ISREG(type) || S_ISDIR(type)) return Void{};
+  return refuse_for_form(
+      brick, log,
+      fmt::format(
+          "cannot create {}: a volume with user.* xattrs stores no symbolic links, devices, "
+          "pipes or sockets; they need a volume whose servers have CAP_SYS_ADMIN",
+          name_text::for_terminal(name)));
+}
+
+Result<Void> check_xattr_is_storable(const Brick& brick, const Log& log, std::string_view name) {
+  if (is_reserved_xattr(brick.xattr_form(), name))
+    return refuse_for_form(
+        brick, log,
+        fmt::format("cannot change the xattr {}: the name is reserved for bricks; use another name",
+                    name_text::for_terminal(name)));
+  if (brick.xattr_form() == XattrForm::trusted || !needs_sys_admin(name)) return Void{};
+  return refuse_for_form(
+      brick, log,
+      fmt::format("cannot change the xattr {}: it needs a volume whose servers have CAP_SYS_ADMIN",
+                  name_text::for_terminal(name)));
+}
+
+}  // namespace ashlar::posix
