@@ -52,6 +52,7 @@ class Scripts(unittest.TestCase):
     def test_the_demo_names_a_missing_privilege_and_chooses_another_form(self):
         self.replace("tools/build", "exit 9")
         self.replace("bin/setfattr")
+        self.replace("bin/unshare")
         output, _ = self.call(1, *UNPRIVILEGED, "tools/demo", "--dir", "demo", "--from-source")
         self.assertRegex(output, f"The demo .*(through S3|in a user namespace).* because:\n.*{CAUSE}")
         self.assertFalse((self.tree / "demo").exists())

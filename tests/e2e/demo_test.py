@@ -109,7 +109,7 @@ class Demo:
 
     def check_console(self):
         with self.until_interrupted(r"https://\S+/", "--console") as url:
-            page = ["curl", "--silent", "--fail", "--insecure", "--noproxy", "*", url.group()]
+            page = ["curl", "--silent", "--insecure", "--noproxy", "*", url.group()]
             wait_for("the console", lambda: "<html" in run(page, check=False).stdout)
         wait_for("the console's end", lambda: run(page, check=False).returncode != 0)
 
@@ -139,7 +139,7 @@ def test_a_container_gets_s3_beside_another_demo(box):
     demo, others = Demo(machine, CONTAINER), listeners()
     output = demo.check_story("uses a volume through S3", "CAP_SYS_ADMIN")
     own = listeners() - others
-    assert len(own) == 5 and all(address.startswith("127.0.0.1:") for address in own), own
+    assert len(own) == 5 and all(address.startswith("127.0.0.2:") for address in own), own
     second = Demo(machine, CONTAINER, "demo2")
     with second.until_interrupted("uploading 1000 objects"):
         assert len(listeners() - others) == 10
@@ -170,20 +170,16 @@ def test_an_ordinary_user_gets_a_mount_in_a_user_namespace(box):
     demo.stop()
 
 
-@timeout(900)
-def test_an_ordinary_user_without_namespaces_gets_s3(box):
+def test_an_ordinary_user_without_namespaces_is_told_the_remedies(box):
     machine = Machine(box, has_fuse=True)
     machine.replace("bin/unshare", "echo 'unshare failed: Operation not permitted' >&2; exit 1")
-    demo = Demo(machine, USER)
-    assert "needs root or a user namespace" in demo.refusal("--type", "distribute")
-    assert "at most 78" in Demo(machine, USER, "d" * 78).refusal()
+    assert re.search("CAP_DAC_OVERRIDE.*as root.*\n.*cannot create a user namespace", Demo(machine, USER).refusal())
     machine.assert_untouched()
-    demo.check_story("uses a volume through S3", "cannot use a user namespace")
-    demo.stop()
 
 
 @timeout(900)
 def test_an_ordinary_user_without_fuse_gets_s3(box):
     demo = Demo(Machine(box, has_fuse=False), USER)
+    assert "at most 78" in Demo(demo.machine, USER, "d" * 78).refusal()
     demo.check_story("uses a volume through S3", "/dev/fuse is missing", "--type", "disperse")
     demo.stop()

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs the daemons without namespaces, on free ports of the loopback address: the form `s3`.
+# Runs the daemons in the host's network, on free ports of a loopback address: the form `s3`.
 : "${dir?}"
 
 # A demo has a block of ports: glusterd, the S3 gateway, the console, and then the bricks.
@@ -57,7 +57,7 @@ VOLFILE
   write_script "$dir/bin/glusterfsd" "Runs a brick that listens only on the loopback address." \
     "exec $prefix/sbin/glusterfsd \"\$@\" --xlator-option '*-server.transport.socket.bind-address=$address'"
   write_script "$dir/bin/glusterd" "Runs the demo's glusterd." \
-    "exec $prefix/sbin/glusterd --volfile $dir/glusterd.vol -p $dir/run/glusterd.pid \"\$@\""
+    "exec ${launcher:+$launcher }$prefix/sbin/glusterd --volfile $dir/glusterd.vol -p $dir/run/glusterd.pid \"\$@\""
   write_script "$dir/bin/gluster" "Sends a command to the demo's glusterd." \
     "exec $prefix/sbin/gluster --glusterd-sock=$dir/run/glusterd.socket --log-file=$dir/log/cli.log \"\$@\""
   write_script "$dir/enter" "Runs a command (or a shell) for which gluster means the demo's pool." \
@@ -93,7 +93,7 @@ open_console() {
   local port=$(($(<"$dir/port") + 2))
   "$dir/enter" gluster console enable port "$port" >/dev/null
   "$dir/enter" gluster console token add "demo-$(date +%s)" operator
-  echo "open https://127.0.0.1:$port/ in a browser, accept the certificate, and log in with this token; Ctrl-C closes the port"
+  echo "open https://127.0.0.2:$port/ in a browser, accept the certificate, and log in with this token; Ctrl-C closes the port"
   trap '"$dir/enter" gluster console disable >/dev/null; exit' INT TERM HUP
   while is_running; do sleep 1; done
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Provides the programs, and chooses the form of the demo that this machine and this user allow.
-: "${root?}" "${dir?}" "${image?}" "${type?}" "${bricks?}" "${group?}"
+: "${root?}" "${dir?}" "${image?}" "${type?}"
 
 # Prints the obstacles to the needs `$@`, one on each line, and fails if there are any.
 obstacles_to() {
@@ -81,6 +81,18 @@ build_programs() {
   [[ $source != tree ]] || "$root/tools/build" --no-install "${build_options[@]}" 8<&-
 }
 
+# Sets `launcher` to the command under which glusterd gets the capabilities that its bricks need, if it lacks them.
+choose_launcher() {
+  local lacking refused
+  lacking=$(obstacles_to file-capabilities) && return
+  if ! refused=$(obstacles_to user-root); then
+    printf 'demo: cannot run here: %s\n' "$lacking" "$refused" >&2
+    exit 1
+  fi
+  # shellcheck disable=SC2034 # configure_loopback uses it
+  launcher='unshare --map-root-user'
+}
+
 # Sets `form`, and says why.
 choose_form() {
   local obstacles more missing
@@ -100,6 +112,7 @@ choose_form() {
       obstacles+=$'\n'$more
     fi
   fi
+  [[ $form != s3 ]] || choose_launcher
   case "$form" in
     user) echo "The demo mounts a volume in a user namespace, and not on the host, because:" ;;
     s3) echo "The demo uses a volume through S3 on the loopback address, and mounts nothing, because:" ;;
@@ -112,12 +125,9 @@ check_form() {
   [[ $form == full || $source != packages ]] || has_packages 0.5.0 ||
     fail "this form needs release 0.5.0 or later; upgrade the packages, or add --from-source"
   [[ $form == s3 ]] || return 0
-  # Linkto files have no permissions, so only root can set their xattrs.
-  [[ $EUID -eq 0 || $bricks -eq $group ]] ||
-    fail "the type $type needs root or a user namespace; run the demo as root, or choose replicate, arbiter, shard or disperse"
   # The path of a socket is limited to 107 bytes.
   [[ $dir =~ ^[A-Za-z0-9/._+-]{1,78}$ ]] ||
-    fail "without namespaces, the directory's path may have at most 78 letters, digits and characters of '/._+-'; choose another one with --dir"
+    fail "in this form, the directory's path may have at most 78 letters, digits and characters of '/._+-'; choose another one with --dir"
   [[ ! -e /var/lib/glusterd/secure-access ]] ||
-    fail "without namespaces, the host's file /var/lib/glusterd/secure-access would apply to the demo; use another machine, or run the demo as root with all privileges"
+    fail "in this form, the host's file /var/lib/glusterd/secure-access would apply to the demo; use another machine, or run the demo as root with all privileges"
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Creates the volume, and kills, heals, damages and compares its bricks.
-: "${dir?}" "${volume?}" "${type?}" "${layout?}" "${bricks?}" "${group?}" "${spare?}" "${copies?}"
+: "${dir?}" "${volume?}" "${type?}" "${bricks?}" "${group?}" "${spare?}" "${copies?}"
 
 start_glusterd() {
   show glusterd "$@" 8<&- 9<&-
@@ -11,6 +11,7 @@ start_glusterd() {
   done
 }
 
+# shellcheck disable=SC2154 # tools/demo sets `layout`, which may be empty
 start_volume() {
   local names number
   for ((number = 1; number <= bricks; ++number)); do names+=("${address?}:$dir/brick/b$number"); done
