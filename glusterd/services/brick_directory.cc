@@ -24,7 +24,6 @@
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
-#include "protocol/brick/directory_mode.h"
 #include "protocol/disperse/brick_position.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
@@ -307,7 +306,7 @@ Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, X
                               volume_id_xattr, brick.path, reason(code)));
   }
   const std::string hidden = brick.path + "/.glusterfs";
-  if (::mkdir(hidden.c_str(), record_directory_mode()) != 0 && errno != EEXIST) {
+  if (::mkdir(hidden.c_str(), 0600) != 0 && errno != EEXIST) {
     return refuse(fmt::format("Failed to create directory {}. Reason: {}", hidden, reason(errno)));
   }
   return Void{};
@@ -395,7 +394,7 @@ namespace {
 Outcome<Void> mark_unverified(const Brick& brick) {
   const std::string index = brick.path + "/.glusterfs/indices/";
   for (const std::string& directory : {brick.path + "/.glusterfs", index})
-    if (::mkdir(directory.c_str(), record_directory_mode()) != 0 && errno != EEXIST)
+    if (::mkdir(directory.c_str(), 0600) != 0 && errno != EEXIST)
       return refuse(
           fmt::format("Failed to create directory {}. Reason: {}", directory, reason(errno)));
   const std::string file = index + RecoveryRecord::file_name;

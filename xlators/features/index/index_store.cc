@@ -6,11 +6,10 @@
 
 #include <cstdio>
 
-#include "protocol/brick/directory_mode.h"
-
 namespace ashlar {
 namespace {
 
+constexpr mode_t directory_mode = 0600;
 /// storage/posix counts this much for each entry; doing the same keeps replies at the size that
 /// clients expect.
 constexpr std::uint64_t entry_bytes = 208;
@@ -20,7 +19,7 @@ Errno outcome_of(int result) { return result == 0 ? Errno::ok : last_errno(); }
 Errno make_directory(const std::string& path) {
   // On a frozen file system mkdir blocks even if the directory exists.
   if (::access(path.c_str(), F_OK) == 0) return Errno::ok;
-  const Errno made = outcome_of(::mkdir(path.c_str(), record_directory_mode()));
+  const Errno made = outcome_of(::mkdir(path.c_str(), directory_mode));
   return made == Errno::exist ? Errno::ok : made;
 }
 

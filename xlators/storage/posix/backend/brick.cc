@@ -6,7 +6,6 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "protocol/brick/directory_mode.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/disperse_keys.h"
@@ -245,7 +244,7 @@ Result<Void> Brick::prepare_landfill(const Log& log) {
 }
 
 Result<Void> Brick::prepare_unlink(const Log& log) {
-  unlink_ = open_or_make(private_.get(), "unlink", record_directory_mode());
+  unlink_ = open_or_make(private_.get(), "unlink", 0600);
   if (!unlink_) {
     const Errno code = last_errno();
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));

@@ -14,7 +14,6 @@
 #include "core/invariant.h"
 #include "core/lane.h"
 #include "core/reached.h"
-#include "protocol/brick/directory_mode.h"
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/recent/regions.h"
 
@@ -38,9 +37,7 @@ std::string interval_path(std::int64_t start_s) {
 }
 
 Errno make_private_directory(int at, const std::string& path) {
-  return ::mkdirat(at, path.c_str(), record_directory_mode()) == 0 || errno == EEXIST
-             ? Errno::ok
-             : last_errno();
+  return ::mkdirat(at, path.c_str(), 0600) == 0 || errno == EEXIST ? Errno::ok : last_errno();
 }
 
 Errno make_empty_file(int at, const char* path) {
