@@ -101,7 +101,7 @@ def test_special_files_and_reserved_xattrs_are_refused_on_privileged_bricks_too(
     said = nodes[0].gluster("volume", "create", "vol", *REPLICA, *names, "force").stderr
     assert f"glusterd on {nodes[2].address} lacks CAP_SYS_ADMIN" in said
     told = nodes[0].gluster("volume", "set", "vol", "performance.delegations", "write")
-    assert "only read delegations" in told.stdout + told.stderr
+    assert "switches off write delegations" in told.stdout + told.stderr
     nodes[0].gluster("volume", "start", "vol")
     mount = nodes[0].mount(nodes[0], "vol")
     top = mount / "directory"
@@ -309,7 +309,6 @@ def test_a_new_disk_and_a_restored_snapshot_keep_the_form(box):
     clone.unmount()
     volume.stop()
     snapshots.snapshot(node, "restore", "snap")
-    restart(node, CONTAINER)
     volume.start()
     assert (node.mount(node, "vol") / "file").read_text() == "old"
     assert all(USER_ID in os.listxattr(brick) and copies.blames(brick) == [] for brick in volume.bricks)
@@ -359,6 +358,6 @@ def add_row(text):
     globals()[test.__name__] = test
 
 
-add_row("2x3,sharded,remove-brick,snaps,quota,bitrot,bin,clones")
+add_row("2x3,sharded,remove-brick,snaps,quota,bitrot,bin")
 add_row("disperse,unsharded,brick-down,secondary,trash,s3,quota")
-add_row("replica3,unsharded,class-run,restored-snapshot,check")
+add_row("replica3,unsharded,class-run,restored-snapshot,check,clones")

@@ -108,6 +108,24 @@ TEST_F(Classes, TheStoreAndTheJournalKeepEverything) {
   EXPECT_EQ(decode_volume(encode(volume())).value_or(Volume{}), volume());
 }
 
+TEST_F(Classes, TheUserFormOfXattrsIsStoredSoThatEarlierReleasesRefuseIt) {
+  must(state_, class_bricks("cold", 3, dispersed));
+  VolumeRecord record = state_.volumes.at("v");
+  record.volume.xattr_form = XattrForm::user;
+  state_.volumes.insert_or_assign("v", record);
+  TempDir directory;
+  DiskOps disk;
+  Store store(disk, directory.path());
+  ASSERT_TRUE(store.load(this_node));
+  ASSERT_TRUE(store.save(state_, {.volumes = {"v"}}));
+  EXPECT_TRUE(text_of(directory.path() + "/vols/v/info").starts_with("type=302\n"));
+  const Result<ClusterState> loaded = Store(disk, directory.path()).read();
+  ASSERT_TRUE(loaded) << describe(loaded.error());
+  EXPECT_EQ(loaded->volumes.at("v").volume, record.volume);
+  EXPECT_EQ(decode_volume(encode(record.volume)).value_or(Volume{}), record.volume);
+  EXPECT_EQ(required_pool_version(CreateVolume{.volume = record.volume}), 7U);
+}
+
 TEST_F(Classes, TheLastGeometryBecomesThatOfTheVolume) {
   must(state_, class_bricks("cold", 3, dispersed));
   const RemoveBricks old{.volume = "v", .bricks = numbered_names("old", 2)};

@@ -51,6 +51,40 @@ TEST_F(PosixStartTest, TheVolumeIdMustBeTheBricks) {
   EXPECT_EQ(refused().code, Errno::inval);
 }
 
+TEST_F(PosixStartTest, TheNameOfTheVolumeIdDecidesTheFormOfXattrs) {
+  const std::string id = bytes_of(*Gfid::parse(volume));
+  ASSERT_EQ(::setxattr(brick.c_str(), "user.t.glusterfs.volume-id", id.data(), id.size(), 0), 0);
+  options["volume-id"] = volume;
+  serve([] { EXPECT_FALSE(ServedXattrForm(XattrForm::trusted)); });
+  EXPECT_EQ(xattr(brick, "user.t.gfid"), bytes_of(Gfid::root()));
+  EXPECT_LT(::getxattr(brick.c_str(), "trusted.gfid", nullptr, 0), 0);
+  options["xattr-form"] = "trusted";
+  expect_refusal(Errno::inval, "has xattrs of the user form");
+  options.erase("xattr-form");
+  own_by(*Gfid::parse(volume));
+  expect_refusal(Errno::inval, "has both");
+  EXPECT_TRUE(ServedXattrForm(XattrForm::trusted));
+}
+
+TEST(BrickXattrNames, TheUserFormMapsOnlyTrustedNames) {
+  const auto stored = [](XattrForm form, const std::string& name) {
+    const StoredName mapped(form, name.c_str());
+    return std::string(mapped ? mapped.c_str() : "reserved");
+  };
+  EXPECT_EQ(stored(XattrForm::user, "trusted.afr.dirty"), "user.t.afr.dirty");
+  EXPECT_EQ(stored(XattrForm::user, "user.trusted.x"), "user.trusted.x");
+  EXPECT_EQ(stored(XattrForm::user, "user.t.gfid"), "reserved");
+  const std::string longest = "trusted." + std::string(247, 'x');
+  EXPECT_EQ(stored(XattrForm::user, longest), "user.t." + std::string(247, 'x'));
+  EXPECT_EQ(stored(XattrForm::user, longest + 'x'), longest + 'x');
+  EXPECT_EQ(stored(XattrForm::trusted, "trusted.gfid"), "trusted.gfid");
+  EXPECT_EQ(stored(XattrForm::trusted, "user.t.gfid"), "user.t.gfid");
+  const std::vector<std::string> listed = {"user.t.gfid", "trusted.afr.old", "user.note"};
+  EXPECT_EQ(visible_xattr_names(XattrForm::trusted, listed), listed);
+  EXPECT_EQ(visible_xattr_names(XattrForm::user, listed),
+            (std::vector<std::string>{"trusted.gfid", "user.note"}));
+}
+
 TEST_F(PosixStartTest, ADirectoryInsideABrickIsRefused) {
   ::setxattr(brick.c_str(), "trusted.gfid", std::string(16, 'x').data(), 16, 0);
   expect_refusal(Errno::inval, "inside another brick");
