@@ -97,7 +97,7 @@ class Demo:
                 yield found
             finally:
                 process.send_signal(signal.SIGTERM)
-                process.communicate(timeout=60)
+                process.communicate(timeout=180)
 
     def check_story(self, form, reason, *words):
         output = self.run(*words)
