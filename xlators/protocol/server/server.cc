@@ -155,6 +155,7 @@ PeerLink::Settings Server::link_settings() const {
     links.transport.local_port = TransportOptions::LocalPort::privileged;
   if (options_.transport_type == "sim") links.sim_name = options_.sim_name;
   links.is_rdma = options_.transport_type == "rdma";
+  links.management_port = options_.management_port;
   return links;
 }
 
@@ -231,7 +232,8 @@ void Server::check_sessions_again() {
 
 void Server::map_identity(Session& session, Call& call) {
   if (options_.manage_gids) groups_.set_groups(call, options_.gid_timeout);
-  const bool is_squashed = must_squash(options_, session.is_trusted, call.pid);
+  const bool is_squashed =
+      session.link->squashes_root || must_squash(options_, session.is_trusted, call.pid);
   if (is_squashed) squash(options_, call);
   // The client's kernel has checked another identity than the one that counts here.
   if (is_squashed || options_.manage_gids) call.time_flags &= ~caller_flags::privileges;
