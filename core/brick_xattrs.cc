@@ -1,10 +1,10 @@
 // Maps the names of a brick's xattrs, and finds out which form a brick has.
 #include "core/brick_xattrs.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <linux/capability.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
@@ -88,9 +88,12 @@ std::vector<std::string> parse_xattr_list(XattrForm form, std::string_view list)
 /// capget(2) would also report a capability that is valid only in a user namespace. The kernel
 /// checks the permission for a removal before it looks for the xattr.
 bool may_use_trusted_xattrs() {
-  const Descriptor file(::memfd_create("xattr-probe", MFD_CLOEXEC));
-  return file && (::fremovexattr(file.get(), "trusted.never-set") == 0 || errno == ENODATA ||
-                  errno == EOPNOTSUPP);
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return false;
+  const Descriptor reader(ends[0]), writer(ends[1]);
+  // EACCES comes from a security module, which the kernel asks later still.
+  return ::fremovexattr(writer.get(), "trusted.never-set") == 0 || errno == ENODATA ||
+         errno == EOPNOTSUPP || errno == EACCES;
 }
 
 Result<Void> check_user_form_capabilities() {

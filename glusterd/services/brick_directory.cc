@@ -68,15 +68,16 @@ std::unexpected<CommandError> refuse_without_sys_admin(const Brick& brick) {
 /// Checks that this process can serve the form, and that the directory has never been a brick of
 /// the other form, whose blame and gfids would be overlooked.
 Outcome<Void> check_form(const Brick& brick, XattrForm form) {
-  if (form == XattrForm::trusted && !may_use_trusted_xattrs())
+  const Result<std::optional<XattrForm>> found = read_xattr_form(brick.path);
+  const bool has_form = found && *found == form;
+  if (form == XattrForm::trusted && !has_form && !may_use_trusted_xattrs())
     return refuse_without_sys_admin(brick);
   if (form == XattrForm::user)
     if (const Result<Void> able = check_user_form_capabilities(); !able)
       return refuse(fmt::format("brick {}:{}: {}", brick.host, brick.path, able.error().detail));
-  const Result<std::optional<XattrForm>> found = read_xattr_form(brick.path);
+  if (has_form) return Void{};
   if (!found && is_of_unknown_form(found.error())) return refuse(found.error().detail);
   if (!found) return refuse_unreadable_id(brick, static_cast<int>(found.error().code));
-  if (*found == form) return Void{};
   const XattrForm other = form == XattrForm::user ? XattrForm::trusted : XattrForm::user;
   if (!*found &&
       (has_xattr(form, brick.path, gfid_xattr) || !has_xattr(other, brick.path, gfid_xattr)))

@@ -25,8 +25,8 @@ constexpr std::uint32_t type_code(VolumeType type, bool is_striped) {
 /// Added to the code of a volume with several geometries. GlusterFS and earlier releases would
 /// group its bricks wrongly, so they must refuse it.
 constexpr std::uint32_t mixed_code_offset = 100;
-/// Added to the code of a volume whose xattrs have the user form. GlusterFS and earlier releases
-/// would take its bricks for new disks in `volume start force`, so they must refuse it.
+/// Added to the code of a volume whose xattrs have the user form. Earlier releases would take its
+/// bricks for new disks in `volume start force`, so they must refuse it.
 constexpr std::uint32_t user_form_code_offset = 200;
 
 constexpr std::size_t bricks_max = 1 << 16;

@@ -194,6 +194,13 @@ def test_the_user_form_is_served_with_full_privileges(box):
     assert not any(name.startswith("trusted.") for names in stored_xattrs(volume.brick).values() for name in names)
 
 
+def test_a_user_namespace_serves_the_user_form(box):
+    node = server(box, USER_NAMESPACE)
+    volume = with_outdated_brick(node)
+    assert USER_ID in os.listxattr(volume.brick)
+    assert_blame_is_obeyed(volume)
+
+
 def check_trusted_form_is_left_alone(box, launcher):
     node = server(box, PRIVILEGED)
     volume = with_outdated_brick(node)
