@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "core/files.h"
+#include "core/single_user.h"
 
 namespace ashlar {
 namespace {
@@ -97,6 +98,7 @@ bool may_use_trusted_xattrs() {
 }
 
 Result<Void> check_user_form_capabilities() {
+  if (is_single_user()) return Void{};
   __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
   std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
   if (::syscall(SYS_capget, &header, sets.data()) != 0) {

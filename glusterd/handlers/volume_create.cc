@@ -74,8 +74,7 @@ std::string warning_of_user_form(const FileImport& files) {
   if (files.needs_user_form.empty()) return "";
   return fmt::format(
       "{}, so the bricks use user.* xattrs. This volume cannot store symbolic links, devices, "
-      "pipes "
-      "or sockets, and the directory above each brick must keep the mode 700",
+      "pipes or sockets, and the directory above each brick must keep the mode 700",
       files.needs_user_form);
 }
 

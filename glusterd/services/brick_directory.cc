@@ -21,6 +21,7 @@
 #include <memory>
 
 #include "core/log.h"
+#include "core/single_user.h"
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
@@ -84,8 +85,7 @@ Outcome<Void> check_form(const Brick& brick, XattrForm form) {
     return Void{};
   return refuse(
       fmt::format("{}:{} has been a brick with {}.* xattrs, but the volume has {}.* xattrs. Check "
-                  "which disk is "
-                  "mounted there, or give a new directory",
+                  "which disk is mounted there, or give a new directory",
                   brick.host, brick.path, name_of(other), name_of(form)));
 }
 
@@ -307,7 +307,7 @@ Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, X
                               volume_id_xattr, brick.path, reason(code)));
   }
   const std::string hidden = brick.path + "/.glusterfs";
-  if (::mkdir(hidden.c_str(), 0600) != 0 && errno != EEXIST) {
+  if (::mkdir(hidden.c_str(), record_directory_mode()) != 0 && errno != EEXIST) {
     return refuse(fmt::format("Failed to create directory {}. Reason: {}", hidden, reason(errno)));
   }
   return Void{};
@@ -395,7 +395,7 @@ namespace {
 Outcome<Void> mark_unverified(const Brick& brick) {
   const std::string index = brick.path + "/.glusterfs/indices/";
   for (const std::string& directory : {brick.path + "/.glusterfs", index})
-    if (::mkdir(directory.c_str(), 0600) != 0 && errno != EEXIST)
+    if (::mkdir(directory.c_str(), record_directory_mode()) != 0 && errno != EEXIST)
       return refuse(
           fmt::format("Failed to create directory {}. Reason: {}", directory, reason(errno)));
   const std::string file = index + RecoveryRecord::file_name;

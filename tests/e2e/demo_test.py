@@ -170,11 +170,20 @@ def test_an_ordinary_user_gets_a_mount_in_a_user_namespace(box):
     demo.stop()
 
 
-def test_an_ordinary_user_without_namespaces_is_told_the_remedies(box):
+@timeout(900)
+def test_an_ordinary_user_without_namespaces_gets_s3(box):
     machine = Machine(box, has_fuse=True)
     machine.replace("bin/unshare", "echo 'unshare failed: Operation not permitted' >&2; exit 1")
-    assert re.search("CAP_DAC_OVERRIDE.*as root.*\n.*cannot create a user namespace", Demo(machine, USER).refusal())
+    demo = Demo(machine, USER)
+    assert re.search("as root.*\n.*user namespace.*\n.*the types replicate", demo.refusal("--type", "distribute"))
     machine.assert_untouched()
+    demo.check_story("uses a volume through S3", "cannot create a user namespace")
+    brick_pid = next(demo.dir.glob("run/vols/demo/*-b1.pid")).read_text().strip()
+    assert re.search(r"CapEff:\s*0+\n", Path(f"/proc/{brick_pid}/status").read_text())
+    assert run(["grep", "-r", "Permission denied", demo.dir / "log"], check=False).stdout == ""
+    stored = run(["find", demo.dir / "brick", "!", "-type", "l", "(", "!", "-perm", "-600", "-o", "!", "-uid", UID, ")"])
+    assert stored.stdout == "", "the brick could not read the blame of these objects"
+    demo.stop()
 
 
 @timeout(900)

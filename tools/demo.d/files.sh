@@ -18,7 +18,7 @@ mount_anew() {
 prepare_repository() {
   local origin=$dir/local/origin
   mkdir "$origin"
-  (cd "$root" && tar --exclude=.git --exclude='./build*' -cf - .) | tar -xf - -C "$origin"
+  (cd "$root" && tar --exclude=.git --exclude='./build*' --exclude-tag-all=.ashlar-demo -cf - .) | tar -xf - -C "$origin"
   git -C "$origin" init -q
   git -C "$origin" -c core.safecrlf=false add -A
   git -C "$origin" -c user.name=demo -c user.email=demo@example.org commit -q -m "All sources"

@@ -81,16 +81,19 @@ build_programs() {
   [[ $source != tree ]] || "$root/tools/build" --no-install "${build_options[@]}" 8<&-
 }
 
-# Sets `launcher` to the command under which glusterd gets the capabilities that its bricks need, if it lacks them.
+# Sets `launcher` to the command under which glusterd runs, if it lacks the capabilities that bricks normally need.
+# shellcheck disable=SC2034 # configure_loopback uses it
 choose_launcher() {
   local lacking refused
   lacking=$(obstacles_to file-capabilities) && return
-  if ! refused=$(obstacles_to user-root); then
-    printf 'demo: cannot run here: %s\n' "$lacking" "$refused" >&2
-    exit 1
-  fi
-  # shellcheck disable=SC2034 # configure_loopback uses it
   launcher='unshare --map-root-user'
+  refused=$(obstacles_to user-root) && return
+  launcher='env ASHLAR_SINGLE_USER=1'
+  # Linkto files have no permissions, so their owner cannot read their xattrs.
+  [[ $EUID -eq 0 || ${bricks?} -ne ${group?} ]] || return 0
+  [[ $EUID -eq 0 ]] || refused+=$'\n'"the types replicate, arbiter, shard and disperse need neither"
+  printf '%s\n' "$lacking" "$refused" | sed 's/^/demo: cannot run here: /' >&2
+  exit 1
 }
 
 # Sets `form`, and says why.

@@ -6,10 +6,11 @@
 
 #include <cstdio>
 
+#include "core/single_user.h"
+
 namespace ashlar {
 namespace {
 
-constexpr mode_t directory_mode = 0600;
 /// storage/posix counts this much for each entry; doing the same keeps replies at the size that
 /// clients expect.
 constexpr std::uint64_t entry_bytes = 208;
@@ -19,7 +20,7 @@ Errno outcome_of(int result) { return result == 0 ? Errno::ok : last_errno(); }
 Errno make_directory(const std::string& path) {
   // On a frozen file system mkdir blocks even if the directory exists.
   if (::access(path.c_str(), F_OK) == 0) return Errno::ok;
-  const Errno made = outcome_of(::mkdir(path.c_str(), directory_mode));
+  const Errno made = outcome_of(::mkdir(path.c_str(), record_directory_mode()));
   return made == Errno::exist ? Errno::ok : made;
 }
 
@@ -74,8 +75,8 @@ Errno IndexStore::make_base(const IndexPlace& place, const Gfid& token) const {
   if (made == Errno::ok && !place.below.empty())
     made = make_directory(path(place.kind) + '/' + place.below);
   if (made != Errno::ok) return made;
-  const int fd =
-      ::open(base_file(place.kind, token).c_str(), O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0);
+  const int fd = ::open(base_file(place.kind, token).c_str(),
+                        O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, record_file_mode());
   if (fd < 0) return last_errno();
   ::close(fd);
   return Errno::ok;

@@ -6,6 +6,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "core/single_user.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/disperse_keys.h"
@@ -244,7 +245,7 @@ Result<Void> Brick::prepare_landfill(const Log& log) {
 }
 
 Result<Void> Brick::prepare_unlink(const Log& log) {
-  unlink_ = open_or_make(private_.get(), "unlink", 0600);
+  unlink_ = open_or_make(private_.get(), "unlink", record_directory_mode());
   if (!unlink_) {
     const Errno code = last_errno();
     return fail(code, "cannot open or create " + path() + "/.glusterfs/unlink" + because(code));

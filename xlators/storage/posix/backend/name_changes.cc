@@ -13,6 +13,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "core/single_user.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 
 namespace ashlar::posix {
@@ -103,7 +104,8 @@ Result<Void> recover_name(const Brick& brick, const BrickConfig& config, const L
 }  // namespace
 
 void NameChanges::recover(const BrickConfig& config) {
-  ::mkdirat(brick_.private_dir(), "indices", 0600);  // if it stays missing, the open fails
+  ::mkdirat(brick_.private_dir(), "indices",
+            record_directory_mode());  // if it stays missing, the open fails
   const Result<std::vector<std::byte>> content =
       file_.open(brick_.private_dir(), name_changes_path, slots_max * name_slot_bytes, true);
   if (!content) {

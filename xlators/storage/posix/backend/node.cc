@@ -9,6 +9,7 @@
 #include <atomic>
 
 #include "core/file_read.h"
+#include "core/single_user.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/backend/xfs_xattr_names.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
@@ -188,6 +189,8 @@ Result<std::vector<std::string>> Node::list_xattrs_within_limit() const {
 }
 
 Errno Node::chown(std::uint32_t uid, std::uint32_t gid) const {
+  if (uid == 0 && is_single_user()) uid = ::geteuid();
+  if (gid == 0 && is_single_user()) gid = ::getegid();
   if (fd_ >= 0) return as_errno(::fchown(fd_, uid, gid));
   return as_errno(::fchownat(dirfd_, name_.c_str(), uid, gid, AT_SYMLINK_NOFOLLOW));
 }
@@ -237,8 +240,8 @@ Iatt attributes_of(const struct stat& st, const Gfid& gfid) {
           .mtime = time(st.st_mtim),
           .ctime = time(st.st_ctim),
           .nlink = static_cast<std::uint32_t>(st.st_nlink) - (has_handle ? 1u : 0u),
-          .uid = st.st_uid,
-          .gid = st.st_gid,
+          .uid = is_single_user() ? 0 : st.st_uid,
+          .gid = is_single_user() ? 0 : st.st_gid,
           .blksize = static_cast<std::uint32_t>(st.st_blksize),
           .mode = st.st_mode};
 }

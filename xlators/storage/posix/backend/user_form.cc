@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "core/name_text.h"
+#include "core/single_user.h"
 
 namespace ashlar::posix {
 namespace {
@@ -32,7 +33,19 @@ Result<Void> check_type_is_storable(const Brick& brick, const Log& log, std::uin
           name_text::for_terminal(name)));
 }
 
+Result<Void> check_mode_is_storable(const Brick& brick, const Log& log, std::uint32_t mode) {
+  const std::uint32_t needed = S_ISDIR(mode) ? S_IRWXU : S_IRUSR | S_IWUSR;
+  if (!is_single_user() || (mode & needed) == needed) return Void{};
+  return refuse_for_form(brick, log,
+                         fmt::format("cannot use the mode {:04o}: a server without capabilities "
+                                     "needs the bits {:04o}; run the servers as root",
+                                     mode & 07777, needed));
+}
+
 Result<Void> check_xattr_is_storable(const Brick& brick, const Log& log, std::string_view name) {
+  if (is_single_user() && name.starts_with("system.posix_acl"))  // an ACL changes the mode
+    return refuse_for_form(brick, log,
+                           "a server without capabilities stores no ACLs; run the servers as root");
   if (is_reserved_xattr(brick.xattr_form(), name))
     return refuse_for_form(
         brick, log,

@@ -16,6 +16,10 @@ namespace ashlar::posix {
 Result<Void> check_type_is_storable(const Brick& brick, const Log& log, std::uint32_t type,
                                     std::string_view name);
 
+/// Checks that the brick could still use the xattrs of an object with this type and mode.
+/// errors  perm: only if is_single_user()
+Result<Void> check_mode_is_storable(const Brick& brick, const Log& log, std::uint32_t mode);
+
 /// Checks that a request may set or remove this xattr, and logs a refusal.
 /// errors  perm: the name is reserved, or only a process with CAP_SYS_ADMIN could store it
 Result<Void> check_xattr_is_storable(const Brick& brick, const Log& log, std::string_view name);

@@ -195,6 +195,7 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, op.loc.name, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
+    TRY_VOID(check_mode_is_storable(*brick_, log_, mode));
     const auto change =
         NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     file = Descriptor(::openat(parent.fd(), op.loc.name.c_str(), open_flags, mode));
@@ -262,6 +263,7 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
     const Ownership owner = ownership_below(parent.before(), call);
     const std::uint32_t mode = settings.directory_mode(masked(op.mode, op.umask)) |
                                (owner.has_setgid ? std::uint32_t{S_ISGID} : 0u);
+    TRY_VOID(check_mode_is_storable(*brick_, log_, S_IFDIR | mode));
     const auto change =
         NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
     if (::mkdirat(parent.fd(), op.loc.name.c_str(), mode) != 0) return fail(last_errno(), name());

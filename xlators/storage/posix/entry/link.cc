@@ -86,6 +86,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
     reply.preparent = parent.iatt();
     TRY_VOID(check_parent_for_new_name(parent, name_below, op.xdata, name()));
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
+    TRY_VOID(check_mode_is_storable(*brick_, log_, mode));
     const Ownership owner = ownership_below(parent.before(), call);
     const Creation creation{*brick_,  settings, log_,          call,
                             op.xdata, gfid,     parent.gfid(), name_below};

@@ -13,6 +13,7 @@
 #include "core/file_read.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/disperse_keys.h"
+#include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -160,6 +161,7 @@ Result<Put::Reply> Posix::put_atomically(Call& call, Put& op) {
   if (op.offset != 0 || !op.xattr.empty() || ((asked | op.mode) & 07000) != 0)
     return raise(Errno::inval,
                  "an atomic put takes no offset, xattrs, set-ID bit or sticky bit; use create");
+  TRY_VOID(check_mode_is_storable(*brick_, log_, settings_->file_mode(asked)));
   TRY_VOID(check_entry(op.loc));
   TRY_VOID(check_space(call, op.xdata));
   TRY(const Gfid gfid, requested_gfid(call, op.xdata));

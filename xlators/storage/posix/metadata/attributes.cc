@@ -9,6 +9,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
+#include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
@@ -134,6 +135,8 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
     // A forced mode must not open the recycle bin or its records to other users.
     if (!recycle::is_bin(target.gfid()) && call.pid != pids::trash)
       mode = target.is_dir() ? settings.directory_mode(mode) : settings.file_mode(mode);
+    if (op.valid & setattr_valid::mode)
+      TRY_VOID(check_mode_is_storable(*brick_, log_, (reply.prestat.mode & S_IFMT) | mode));
     const Iatt wanted = wanted_attributes(call, op, reply.prestat);
     const Errno changed = change(target.node(), target.before(), wanted, op.valid, mode);
     if (changed != Errno::ok) return fail(changed, name());

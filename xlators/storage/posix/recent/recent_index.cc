@@ -14,6 +14,7 @@
 #include "core/invariant.h"
 #include "core/lane.h"
 #include "core/reached.h"
+#include "core/single_user.h"
 #include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/recent/regions.h"
 
@@ -37,11 +38,14 @@ std::string interval_path(std::int64_t start_s) {
 }
 
 Errno make_private_directory(int at, const std::string& path) {
-  return ::mkdirat(at, path.c_str(), 0600) == 0 || errno == EEXIST ? Errno::ok : last_errno();
+  return ::mkdirat(at, path.c_str(), record_directory_mode()) == 0 || errno == EEXIST
+             ? Errno::ok
+             : last_errno();
 }
 
 Errno make_empty_file(int at, const char* path) {
-  const Descriptor file(::openat(at, path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0));
+  const Descriptor file(
+      ::openat(at, path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, record_file_mode()));
   return file ? Errno::ok : last_errno();
 }
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <system_error>
 
+#include "core/single_user.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 
@@ -40,10 +41,12 @@ Errno add_index_entry(const Brick& copy, const std::string& list, const std::str
   const std::string directory = "indices/" + list + '/';
   for (std::size_t end = directory.find('/'); end != std::string::npos;
        end = directory.find('/', end + 1))
-    if (::mkdirat(copy.private_dir(), directory.substr(0, end).c_str(), 0600) != 0 &&
+    if (::mkdirat(copy.private_dir(), directory.substr(0, end).c_str(), record_directory_mode()) !=
+            0 &&
         errno != EEXIST)
       return last_errno();
-  const int made = ::mknodat(copy.private_dir(), (directory + name).c_str(), S_IFREG, 0);
+  const int made =
+      ::mknodat(copy.private_dir(), (directory + name).c_str(), S_IFREG | record_file_mode(), 0);
   return made == 0 || errno == EEXIST ? Errno::ok : last_errno();
 }
 
