@@ -315,6 +315,16 @@ bool is_part_of_file(const Iatt& stat, const Dict& xattrs) {
          });
 }
 
+/// Returns the mode for the copy of a file, without the state of a migration. Returns nothing for a
+/// linkto file, whose data is incomplete or outdated; the other end of the migration has the file.
+std::optional<std::uint32_t> mode_of_copy(const Iatt& stat, const Dict& xattrs) {
+  constexpr std::uint32_t migration_bits = S_ISVTX | S_ISGID;
+  const std::uint32_t mode = stat.mode & 07777;
+  if (!xattrs.contains(keys::dht_linkto)) return mode;
+  if (mode == S_ISVTX) return std::nullopt;
+  return (mode & migration_bits) == migration_bits ? mode & ~migration_bits : mode;
+}
+
 }  // namespace
 
 Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size,
@@ -326,7 +336,8 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   if (!file || file->size <= new_size) return Void{};
   Getxattr list{.loc = Loc::of(inode)};
   TRY(const Getxattr::Reply xattrs, next(own, list));
-  if (is_part_of_file(*file, xattrs.dict)) return Void{};
+  const std::optional<std::uint32_t> mode = mode_of_copy(*file, xattrs.dict);
+  if (!mode || is_part_of_file(*file, xattrs.dict)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
   TRY(const Place place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
@@ -337,7 +348,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   Call maker = own;
   maker.uid = file->uid;
   maker.gid = file->gid;
-  Create make{.loc = target, .flags = O_CREAT | O_EXCL | O_WRONLY, .mode = file->mode & 07777};
+  Create make{.loc = target, .flags = O_CREAT | O_EXCL | O_WRONLY, .mode = *mode};
   // Without its ACL, the group would get the rights of the mask.
   if (place.is_exposed || xattrs.dict.contains(keys::acl_access)) make.mode &= ~077U;
   make.xdata.set_gfid(keys::gfid_req, trash::gfid_of(path + '/' + target.name));
