@@ -88,6 +88,8 @@ class ModelHistory {
       this_fiber::sleep_for(pause);
       if (is_quiet(cluster_) && !is_heal_due(cluster_)) break;
     }
+    // The shards of a file that was open are removed late, and the daemon tidies the index after it.
+    if (is_heal_due(cluster_) && !settle(cluster_)) trace_.wrong("recovery does not finish");
     check_bricks(cluster_, seen);
     if (shape_.has_quota) check_ledgers(cluster_);
   }
