@@ -127,7 +127,7 @@ Result<std::optional<XattrForm>> read_xattr_form(const std::string& root) {
     return fail(Errno::inval, {},
                 fmt::format("{} has both trusted.glusterfs.volume-id and "
                             "user.t.glusterfs.volume-id, so it is unknown which of its xattrs are "
-                            "current. Replace the brick with a new directory",
+                            "current. Remove the one that does not have the form of the volume",
                             root));
   if (is_trusted || is_user) return is_user ? XattrForm::user : XattrForm::trusted;
   if (!may_be_unreadable_brick(root)) return std::nullopt;
@@ -135,7 +135,7 @@ Result<std::optional<XattrForm>> read_xattr_form(const std::string& root) {
       Errno::perm, {},
       fmt::format("{} has a .glusterfs directory, and may be a brick with trusted.* xattrs, "
                   "which cannot be read without CAP_SYS_ADMIN. Run the server as root on "
-                  "the host or in a privileged container, or use a new directory",
+                  "the host or in a privileged container",
                   root));
 }
 

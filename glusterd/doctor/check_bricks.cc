@@ -121,6 +121,12 @@ void check_file_system(const Volume& volume, const Brick& brick, Findings& findi
 bool check_directory(const Volume& volume, const Brick& brick, Findings& findings) {
   const Outcome<bool> startable = offload([&] { return check_brick_start(volume, brick, false); });
   if (startable) return true;
+  if (!offload([&] { return missing_privileges(brick.path); }).empty()) {
+    findings.problem(coded("brick-directory"), startable.error().text,
+                     "Restart glusterd with the missing capabilities. The brick may be intact, and "
+                     "may have changes that the other bricks lack");
+    return false;
+  }
   findings.problem(
       coded("brick-directory"), startable.error().text,
       "Mount the brick's disk. If it is mounted, its file system may have failed: read the "

@@ -53,7 +53,10 @@ Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volu
   if (!may_have_secondary(*record)) return Void{};
   std::set<std::string> blank;
   const auto examine = [&](const Brick& brick) -> Outcome<Void> {
-    const CopyState state = state_of_brick(services.bricks, brick);
+    const nlohmann::json answer =
+        services.bricks.read_copy(brick, {{"question", copy_question::state}});
+    if (answer.contains("obstacle")) return Void{};  // the brick does not start
+    const CopyState state = state_in(answer);
     if (state == CopyState::blank) blank.insert(brick_name(brick));
     const std::optional<Pool::Node> node = services.bricks.peer_of(brick);
     if (state != CopyState::unreachable || !node || !node->is_connected) return Void{};

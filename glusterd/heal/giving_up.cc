@@ -31,6 +31,7 @@ AskCopy asker_of(Bricks& bricks, const Snapshot* snapshot) {
 
 /// Returns null if the copy is known to have every change.
 const char* shortcoming_of(const SurveyedCopy& copy) {
+  if (!copy.obstacle.empty()) return "cannot be read with the privileges of its server";
   return copy.state == CopyState::unreachable ? "is on a node that is down"
          : copy.state == CopyState::unknown   ? "is on a node of an older release"
          : copy.state != CopyState::present   ? "cannot be read"
@@ -61,10 +62,13 @@ class SetVerdict {
     survey_ = survey_set(volume_, set, is_leaving, ask, is_decided, checkpoints);
     if (occasion_ == Occasion::command) {
       TRY(LossWarning warning, judge_command());
-      if (!warning.text.empty()) TRY_VOID(confirm_unreachable());
+      if (warning.text.empty()) return warning;
+      TRY_VOID(check_no_obstacle());
+      TRY_VOID(confirm_unreachable());
       return warning;
     }
     if (occasion_ == Occasion::restore) return judge_restore();
+    if (occasion_ == Occasion::spare) TRY_VOID(check_no_obstacle());
     std::string obstacle = shortcomings(survey_);
     if (obstacle.empty() && (!survey_.at_risk.empty() || survey_.has_fault_mark) &&
         occasion_ == Occasion::spare)
@@ -140,6 +144,17 @@ class SetVerdict {
                           2 * count == std::ssize(survey_.copies) &&
                           is_unreliable(survey_.copies.front());
     return wins_tie || count >= write_quorum(part);
+  }
+
+  /// A leaving brick that its server may not read is not gone.
+  Outcome<Void> check_no_obstacle() const {
+    for (const SurveyedCopy& copy : survey_.copies)
+      if (copy.is_leaving && !copy.obstacle.empty())
+        return refuse(fmt::format(
+            "{} may have changes that the other bricks lack, and its server cannot read it: {}. If "
+            "you want to give up those changes, unmount the disk or rename the directory first",
+            brick_name(copy.brick), copy.obstacle));
+    return Void{};
   }
 
   /// A loss is accepted only if the leaving bricks are gone, and not if their nodes are slow. This

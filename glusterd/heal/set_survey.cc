@@ -88,6 +88,7 @@ class Surveyor {
     if (copy.state != CopyState::present) return answer_with(copy.state);
     Json answer = ask_(copy.brick, args);
     copy.state = state_in(answer);
+    copy.obstacle = text_in(answer, "obstacle");
     return answer;
   }
 
@@ -283,6 +284,7 @@ SetSurvey survey_set(const Volume& volume, std::span<const Brick> set,
   for (std::size_t i = 0; i < checkpoints.size(); ++i) {
     SurveyedCopy& copy = surveyor.survey.copies[i];
     copy.state = state_in(checkpoints[i]);
+    copy.obstacle = text_in(checkpoints[i], "obstacle");
     copy.is_unverified = copy.is_unsynced = flag_in(checkpoints[i], "is_unsynced");
   }
   surveyor.run(is_decided);

@@ -23,6 +23,8 @@ struct SurveyedCopy {
   bool is_unsynced = false;  ///< It counts as unverified because it has made no checkpoint.
   bool is_stale = false;     ///< It lacks a change that another copy has.
   bool has_damage = false;   ///< It has a file with corrupted or unreadable blocks.
+  /// Why its node runs but may not read it. The copy is then unreachable, and not lost.
+  std::string obstacle = {};
 };
 
 struct SetSurvey {

@@ -21,10 +21,12 @@
 #include <memory>
 
 #include "core/log.h"
+#include "core/name_text.h"
 #include "core/single_user.h"
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
+#include "protocol/brick/security_xattrs.h"
 #include "protocol/disperse/brick_position.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
@@ -87,6 +89,31 @@ Outcome<Void> check_form(const Brick& brick, XattrForm form) {
       fmt::format("{}:{} has been a brick with {}.* xattrs, but the volume has {}.* xattrs. Check "
                   "which disk is mounted there, or give a new directory",
                   brick.host, brick.path, name_of(other), name_of(form)));
+}
+
+/// Checks that the user form can store everything in a directory whose files are to be taken in.
+/// cost  1 syscall for each of its objects
+Outcome<Void> check_contents_are_storable(const Brick& brick) {
+  if (has_xattr(XattrForm::user, brick.path, gfid_xattr)) return Void{};  // a former brick
+  const auto refuse_object = [&](const std::string& path, std::string_view what) {
+    return refuse(fmt::format(
+        "{}:{} {}, which a volume with user.* xattrs cannot store. Remove all such objects and "
+        "xattrs from the directory, or use servers that have CAP_SYS_ADMIN",
+        brick.host, name_text::for_terminal(path), what));
+  };
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator at(brick.path, error), end;
+       !error && at != end; at.increment(error)) {
+    const std::string path = at->path();
+    if (at->is_symlink(error) || !(at->is_directory(error) || at->is_regular_file(error)))
+      return refuse_object(path, "is a symbolic link or a special file");
+    TRY(const std::vector<std::string> names, or_refuse(BrickXattrs(XattrForm::user).list(path)));
+    for (const std::string& name : names)
+      if (needs_sys_admin(name))
+        return refuse_object(path, "has the xattr " + name_text::for_terminal(name));
+  }
+  if (!error) return Void{};
+  return refuse(fmt::format("cannot list the files of {}: {}", brick.path, error.message()));
 }
 
 /// Sets the mode 700 on the brick's parent, unless something else may depend on that directory.
@@ -231,6 +258,14 @@ Result<DirectoryContents> read_directory_contents(const std::string& path) {
   return DirectoryContents{.names = *std::move(names), .has_gfids = has_gfids};
 }
 
+std::string missing_privileges(const std::string& path) {
+  const Result<std::optional<XattrForm>> form = read_xattr_form(path);
+  if (!form && form.error() == Errno::perm) return form.error().detail;
+  if (form ? *form != XattrForm::user : form.error() != Errno::acces) return "";
+  const Result<Void> able = check_user_form_capabilities();
+  return able ? "" : able.error().detail;
+}
+
 Outcome<Void> check_xattrs(const Brick& brick, XattrForm form) {
   const BrickXattrs xattrs(form);
   const char value[] = "working";
@@ -286,7 +321,10 @@ Outcome<Void> prepare_brick(Brick& brick, XattrForm form, const std::string& wor
   if (!force) TRY_VOID(check_unused(brick));
   TRY_VOID(check_form(brick, form));
   TRY_VOID(check_xattrs(brick, form));
-  if (form == XattrForm::user) TRY_VOID(ensure_private_ancestor(brick));
+  if (form == XattrForm::user) {
+    TRY_VOID(check_contents_are_storable(brick));
+    TRY_VOID(ensure_private_ancestor(brick));
+  }
   brick.real_path = real_path_of(brick.path);
   const std::string mount = mount_point_of(brick.real_path);
   brick.mount_dir = mount == "/" ? brick.real_path : brick.real_path.substr(mount.size());
@@ -452,7 +490,10 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
     return refuse(fmt::format("Failed to find brick directory {} for volume {}. Reason : {}",
                               brick.path, volume.name, reason(code)));
   }
-  TRY_VOID(check_form(brick, volume.xattr_form));
+  if (const Outcome<Void> fits = check_form(brick, volume.xattr_form); !fits) {
+    if (force && !missing_privileges(brick.path).empty()) return false;
+    return std::unexpected(fits.error());
+  }
   const Gfid found = read_volume_id(brick.path);
   if (const int code = errno; found.is_null() && code != 0) {
     if (!force) return refuse_unreadable_id(brick, code);

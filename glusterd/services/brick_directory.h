@@ -34,6 +34,10 @@ Result<DirectoryContents> read_directory_contents(const std::string& path);
 /// errors  GlusterFS's texts
 Outcome<Void> check_xattrs(const Brick& brick, XattrForm form);
 
+/// Returns why this process lacks the privileges to read the brick in `path`, which may be intact.
+/// The text is empty if it has them, and also if the directory is no brick or its disk fails.
+std::string missing_privileges(const std::string& path);
+
 /// Whether a directory above `path` keeps other users out. The owner of a file could otherwise
 /// change its user.* xattrs on the brick.
 bool has_private_ancestor(const std::string& path);
@@ -75,7 +79,7 @@ void release_brick_directory(const std::string& path, const Gfid& volume_id, boo
 /// Checks that the directory belongs to the volume. With `force`, a missing volume id is set, and a
 /// missing directory returns false (the brick cannot start) instead of an error. A brick of a
 /// redundant volume whose id was missing is marked for a complete heal. An id is never set on a
-/// plain disk if the volume requires encryption; that returns false too.
+/// plain disk if the volume requires encryption; that returns false too, as do missing_privileges().
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force);
 
 /// Records a dispersed brick's position in its set at the first start, and compares it at each

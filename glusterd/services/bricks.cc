@@ -208,9 +208,12 @@ Outcome<Void> Bricks::check_is_restored(const Volume& volume, const Brick& brick
 Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const Brick& brick,
                              bool force) {
   TRY(const bool may_start, offload([&] { return check_brick_start(volume, brick, force); }));
-  if (!may_start)
+  if (!may_start) {
+    const std::string lack = offload([&] { return missing_privileges(brick.path); });
+    if (!lack.empty()) return refuse(lack);
     return refuse(fmt::format("brick directory {} is missing{}; check that its disk is mounted",
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
+  }
   TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
   TRY_VOID(exits_.prepare_start(brick.path));
   own_names_.publish_changes();

@@ -58,12 +58,14 @@ class StoredCopy {
     const std::string question = text_in(args, "question");
     if (question == copy_question::contents) return contents(args);
     const Result<BrickXattrs> xattrs = BrickXattrs::of_root(root_);
-    if (!xattrs && !is_of_unknown_form(xattrs.error())) return answer_with(CopyState::lost);
-    if (!xattrs) {  // the brick may be intact, and may blame the others
+    std::string obstacle = missing_privileges(root_);
+    if (!xattrs && is_of_unknown_form(xattrs.error())) obstacle = xattrs.error().detail;
+    if (!obstacle.empty()) {
       Json answer = answer_with(CopyState::unreachable);
-      answer["failure"] = xattrs.error().detail;
+      answer["obstacle"] = obstacle;
       return answer;
     }
+    if (!xattrs) return answer_with(CopyState::lost);
     xattrs_ = *xattrs;
     if (xattrs_.get(root_, "trusted.gfid", nullptr, 0) < 0) {
       const bool is_blank = errno == ENODATA && !has_volume_id(root_);

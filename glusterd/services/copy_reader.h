@@ -25,7 +25,8 @@ enum class CopyState : std::uint8_t {
 };
 
 /// Every answer has a `state`. The other members exist only if that is `present`, except for the
-/// `failure` of a disk.
+/// `failure` of a disk, and for the `obstacle` that keeps a running node from reading a copy which
+/// may be intact and may blame the others.
 namespace copy_question {
 /// Answers `is_unverified` and `heal_stamp`. With `has_checksums`, it also answers `corrupted`: the
 /// gfids of the files on the damage list.

@@ -210,7 +210,8 @@ def check_trusted_form_is_left_alone(box, launcher):
     restart(node, launcher)
     before = [stored_xattrs(brick) for brick in volume.bricks]
     first, fresh = volume.brick_name(), f"{node.address}:{new_brick(box)}"
-    assert "CAP_SYS_ADMIN" in refusal(node, "volume", "start", "vol", "force")
+    assert node.gluster("volume", "start", "vol", "force").stderr.count("is still offline") == 3
+    assert "CAP_SYS_ADMIN" in node.gluster("health", check=False).stdout
     assert "CAP_SYS_ADMIN" in refusal(node, "volume", "create", "other", former, "force")
     assert "CAP_SYS_ADMIN" in node.gluster("doctor", check=False).stdout
     more = [f"{node.address}:{new_brick(box)}" for _ in range(3)]
@@ -250,6 +251,61 @@ def test_a_server_that_has_lost_the_capability_gets_no_brick_of_a_trusted_volume
     assert TRUSTED_ID in os.listxattr(fresh)
 
 
+def check_only_copy_is_not_given_up(box, launcher, reduced):
+    nodes = [server(box, launcher) for _ in range(2)]
+    probe(*nodes)
+    wait_for_daemon("the pool", lambda: all(connected(node) == 1 for node in nodes))
+    names = [f"{node.address}:{new_brick(box)}" for node in nodes]
+    nodes[0].gluster("volume", "create", "vol", "replica", "2", *names, "force")
+    nodes[0].gluster("volume", "set", "vol", "cluster.self-heal-daemon", "off")
+    nodes[0].gluster("volume", "start", "vol")
+    mount = nodes[0].mount(nodes[0], "vol")
+    (mount / "file").write_text("old")
+    os.kill(*nodes[1].pids("glusterfsd"), signal.SIGTERM)
+    wait_for_daemon("the end of the second brick", lambda: not nodes[1].pids("glusterfsd"))
+    (mount / "file").write_text("new")
+    mount.unmount()
+    restart(nodes[0], reduced)
+    wait_for_daemon("the node's return", lambda: all(connected(node) == 1 for node in nodes))
+    assert f"{names[0]} is still offline" in nodes[1].gluster("volume", "start", "vol", "force").stderr
+    assert len(nodes[1].pids("glusterfsd")) == 1
+    fresh = f"{nodes[1].address}:{new_brick(box)}"
+    for node in nodes:
+        for words in (("replace-brick", "vol", names[0], fresh, "commit"), ("remove-brick", "vol", "replica", "1", names[0])):
+            assert "CAP_" in refusal(node, "volume", *words, "force")
+    restart(nodes[0], launcher)
+    wait_for_daemon("the node's return", lambda: all(connected(node) == 1 for node in nodes))
+    nodes[1].gluster("volume", "start", "vol", "force")
+    assert (nodes[1].mount(nodes[1], "vol") / "file").read_text() == "new"
+
+
+def test_an_unreadable_brick_of_the_trusted_form_is_not_given_up(box):
+    check_only_copy_is_not_given_up(box, PRIVILEGED, CONTAINER)
+
+
+def test_an_unreadable_brick_of_the_user_form_is_not_given_up(box):
+    check_only_copy_is_not_given_up(box, CONTAINER, xattr_form.as_in_container(without=["dac_override"]))
+
+
+def test_existing_files_are_taken_in_only_if_the_form_can_store_them(box):
+    node, brick = server(box, CONTAINER), new_brick(box)
+    (brick / "directory").mkdir(parents=True)
+    (brick / "directory/file").write_text("data")
+    words = ("volume", "create", "vol", f"{node.address}:{brick}", "force")
+    for make in (os.mkfifo, lambda path: os.symlink("file", path)):
+        make(brick / "directory/special")
+        assert "directory/special is a symbolic link or a special file" in refusal(node, *words)
+        (brick / "directory/special").unlink()
+    os.setxattr(brick / "directory/file", "security.NTACL", b"value")
+    assert "security.NTACL" in refusal(node, *words)
+    os.removexattr(brick / "directory/file", "security.NTACL")
+    node.gluster(*words)
+    node.gluster("volume", "start", "vol")
+    taken_in = node.mount(node, "vol") / "directory/file"
+    wait_for("the file's gfid, which a brick gives only after a second", taken_in.exists)
+    assert taken_in.read_text() == "data"
+
+
 def test_a_root_with_both_ids_or_the_wrong_form_is_refused(box):
     node = server(box, PRIVILEGED)
     volume, _ = create(node)
@@ -272,7 +328,7 @@ def test_the_user_form_needs_the_capabilities_that_override_permissions(box):
     for name in ("dac_override", "fowner"):
         launcher = xattr_form.as_in_container(without=[name])
         restart(node, launcher)
-        for text in (refusal(node, "volume", "start", "vol", "force"), start_by_hand(node, volume, launcher),
+        for text in (refusal(node, "volume", "start", "vol"), start_by_hand(node, volume, launcher),
                      refusal(node, "volume", "create", "other", f"{node.address}:{new_brick(box)}", "force")):
             assert f"CAP_{name.upper()}" in text
 

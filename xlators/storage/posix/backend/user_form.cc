@@ -5,6 +5,7 @@
 
 #include "core/name_text.h"
 #include "core/single_user.h"
+#include "protocol/brick/security_xattrs.h"
 
 namespace ashlar::posix {
 namespace {
@@ -12,12 +13,6 @@ namespace {
 std::unexpected<Error> refuse_for_form(const Brick& brick, const Log& log, std::string reason) {
   log.warning("{}", reason);
   return brick.fail(Errno::perm, std::move(reason));
-}
-
-/// The kernel leaves the two exceptions to CAP_SETFCAP and to the security module.
-bool needs_sys_admin(std::string_view xattr) {
-  return xattr.starts_with("security.") && xattr != "security.capability" &&
-         xattr != "security.selinux";
 }
 
 }  // namespace
