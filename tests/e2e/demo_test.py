@@ -181,7 +181,7 @@ def test_an_ordinary_user_without_namespaces_gets_s3(box):
     brick_pid = next(demo.dir.glob("run/vols/demo/*-b1.pid")).read_text().strip()
     assert re.search(r"CapEff:\s*0+\n", Path(f"/proc/{brick_pid}/status").read_text())
     assert run(["grep", "-r", "Permission denied", demo.dir / "log"], check=False).stdout == ""
-    stored = run(["find", demo.dir / "brick", "!", "-type", "l", "(", "!", "-perm", "-600", "-o", "!", "-uid", UID, ")"])
+    stored = run(["find", demo.dir / "brick", *f"! -type l ( ! -perm -600 -o ! -uid {UID} )".split()])
     assert stored.stdout == "", "the brick could not read the blame of these objects"
     demo.stop()
 

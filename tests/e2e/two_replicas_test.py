@@ -20,9 +20,9 @@ PING_TIMEOUT_S = 4
 class Pair:
     """Two servers, and a client that has stored a file."""
 
-    def __init__(self, box, options=()):
+    def __init__(self, box, options=(), sets=1):
         self.nodes = make_pool(box, 2)
-        self.bricks = [Volume(node, "vol", box.new_store(kind="dir") / "brick") for node in self.nodes]
+        self.bricks = [Volume(node, "vol", box.new_store(kind="dir") / "brick") for node in self.nodes * sets]
         self.volume = self.bricks[0]
         self.gluster("volume", "create", "vol", "replica", "2", *map(Volume.brick_name, self.bricks), "force")
         for key, value in options:
@@ -40,8 +40,8 @@ class Pair:
         return self.gluster("volume", "heal", "vol", "info")
 
     def await_both(self):
-        self.volume.wait_for_bricks(self.mount, 2)
-        wait_for("two current bricks", lambda: self.heal_info().stdout.count("Number of entries: 0") == 2,
+        self.volume.wait_for_bricks(self.mount, len(self.bricks))
+        wait_for("current bricks", lambda: self.heal_info().stdout.count("Number of entries: 0") == len(self.bricks),
                  timeout_s=60, poll_s=0.3)
 
     def start_only(self, index):
@@ -206,9 +206,9 @@ def test_a_brick_that_was_cut_off_waits_if_a_client_has_used_its_partner(box):
         pair.store("new")
         pair.bricks[0].kill_brick()
     pair.await_connection(1)
-    assert pair.read() == errno.ENOTCONN
-    pair.mount = pair.client.mount(pair.nodes[1], "vol")
-    assert pair.read() == errno.ENOTCONN
+    informed = pair.mount  # it stays idle at first
+    for pair.mount in (pair.client.mount(pair.nodes[1], "vol"), informed):
+        assert pair.read() == errno.ENOTCONN
     wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
     pair.await_both()
     assert pair.read() == "new"
@@ -238,7 +238,8 @@ def test_heal_keeps_what_one_leader_has_changed_and_the_other_has_removed(box):
         shutil.rmtree(mount / "removals" / name)
     wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
     pair.volume.wait_for_bricks(mount, 2)
-    wait_for("the split brain", lambda: "/saves - Is in split-brain" in pair.heal_info().stdout, timeout_s=60, poll_s=0.3)
+    wait_for("the split brain", lambda: "/saves - Is in split-brain" in pair.heal_info().stdout,
+             timeout_s=60, poll_s=0.3)
     assert [(brick.brick / "saves/replaced").read_text() for brick in pair.bricks] == ["first", "second"]
     pair.gluster("volume", "heal", "vol", "split-brain", "source-brick", pair.bricks[0].brick_name(), "/saves/replaced")
     pair.gluster("volume", "heal", "vol")
@@ -248,6 +249,50 @@ def test_heal_keeps_what_one_leader_has_changed_and_the_other_has_removed(box):
         assert os.listdir(root / "moves") == ["file"]
         for name in changed[:3] + ["removals/filled/added", "moves/file"]:
             assert (root / name).read_text() == "first", name
+
+
+@timeout(200)
+def test_a_file_that_comes_back_is_found_although_its_linkto_file_is_gone(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))], sets=2)
+    names = [f"saved/{number}" for number in range(12)] + [f"trees/{number}/below/file" for number in range(6)]
+    for name in names:
+        (pair.mount / name).parent.mkdir(parents=True, exist_ok=True)
+        pair.store("old", name + "-new")
+        (pair.mount / (name + "-new")).rename(pair.mount / name)
+    assert any(path.stat().st_size == 0 for path in pair.volume.brick.glob("saved/*")), "no linkto file"
+    pair.await_both()
+    with cut_off(pair.nodes[1]):
+        for name in names:
+            pair.store("changed", name)
+        pair.mount.unmount()
+        for brick in pair.bricks[::2]:
+            brick.kill_brick()
+    mount = pair.mount = pair.client.mount(pair.nodes[1], "vol")
+    for name in names[:12]:
+        (mount / name).unlink()
+    for tree in (mount / "trees").iterdir():
+        shutil.rmtree(tree)
+    wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
+    pair.await_both()
+    time.sleep(2)  # the caches of directories expire
+    for root in (mount, pair.client.mount(pair.nodes[0], "vol")):
+        assert [name for name in names if not (root / name).exists()] == []
+        assert {(root / name).read_text() for name in names} == {"changed"}
+
+
+@timeout(200)
+def test_sharded_files_can_grow_after_a_client_has_died_with_a_brick(box):
+    pair = Pair(box, [("features.shard", "on"), ("features.shard-block-size", "4MB")], sets=2)
+    (pair.mount / "large").write_bytes(bytes(5 << 20))
+    pair.await_both()
+    for brick in pair.bricks[::2]:
+        brick.kill_brick()
+    for brick in pair.bricks[1::2]:  # as an interrupted removal of a shard leaves it
+        os.setxattr(brick.brick / ".shard", "trusted.afr.dirty", (1).to_bytes(12, "big"))
+    for number in range(4):
+        (pair.mount / str(number)).touch()
+        os.truncate(pair.mount / str(number), 100 << 20)
+        assert (pair.mount / str(number)).stat().st_size == 100 << 20
 
 
 @timeout(200)

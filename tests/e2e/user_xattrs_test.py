@@ -271,7 +271,8 @@ def check_only_copy_is_not_given_up(box, launcher, reduced):
     assert len(nodes[1].pids("glusterfsd")) == 1
     fresh = f"{nodes[1].address}:{new_brick(box)}"
     for node in nodes:
-        for words in (("replace-brick", "vol", names[0], fresh, "commit"), ("remove-brick", "vol", "replica", "1", names[0])):
+        for words in (("replace-brick", "vol", names[0], fresh, "commit"),
+                      ("remove-brick", "vol", "replica", "1", names[0])):
             assert "CAP_" in refusal(node, "volume", *words, "force")
     restart(nodes[0], launcher)
     wait_for_daemon("the node's return", lambda: all(connected(node) == 1 for node in nodes))
@@ -386,7 +387,8 @@ def test_a_secondary_reports_the_symbolic_links_of_its_primary(box):
     session.set_up()
     (session.source / "link").symlink_to("file")
     (session.source / "file").write_text("data")
-    wait_for("the report", lambda: "symbolic link" in session.command("status", "detail").stdout, timeout_s=60, poll_s=1)
+    wait_for("the report", lambda: "symbolic link" in session.command("status", "detail").stdout,
+             timeout_s=60, poll_s=1)
     wait_for("the file", (session.secondary.brick / "file").exists)
     (session.source / "link").unlink()
     session.assert_equal()

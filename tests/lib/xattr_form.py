@@ -35,7 +35,8 @@ def stored(name):
 def listed(path):
     """The names of the xattrs of an object on a brick, as translators see them."""
     names = os.listxattr(path, follow_symlinks=False)
-    return ["trusted." + name.removeprefix(_PREFIX) if is_user() and name.startswith(_PREFIX) else name for name in names]
+    return ["trusted." + name.removeprefix(_PREFIX) if is_user() and name.startswith(_PREFIX) else name
+            for name in names]
 
 
 def get(path, name):

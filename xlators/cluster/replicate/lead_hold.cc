@@ -34,6 +34,12 @@ void LeadHold::child_changed() {
   refusers_ = {};
   has_reported_unverified_ = false;
   inquire_after_ = Nanos(0);
+  // The brick must learn of its partner's lead before a client that does not know of it arrives.
+  const ChildSet up = group_.up();
+  const bool has_news =
+      is_enabled_ && !up.empty() && up != group_.all() && led_at_.at(1 - up.front());
+  if (has_news && nursery_ != nullptr && !nursery_->is_closing())
+    nursery_->spawn([this] { inquire(); });
 }
 
 Vote LeadHold::vote() const {

@@ -129,9 +129,14 @@ Result<PrePostReply> Shard::truncate_locked(Call call, const F& op, const File& 
   const bool shrinks = op.offset<before.size, grows = op.offset> before.size;
   if (shrinks) TRY_VOID(sizes_.shrink(call, file, op.offset));
   const std::uint64_t kept = state.stat.size, last = last_block(kept, file.block_size());
-  // GlusterFS's clients leave data beyond the end without raising the reach.
-  TRY(const std::int64_t in_shards,
-      truncate_shards(call, file, kept, std::max(state.reach, last + (grows ? 1 : 0))));
+  std::uint64_t reach = std::max(state.reach, last);
+  // GlusterFS's clients leave data beyond the end without raising the reach. A lookup finds it, and
+  // unlike a removal does not depend on a brick that is down.
+  if (grows && reach == last) {
+    TRY(const InodePtr beyond, store_.find(call, file.gfid(), last + 1));
+    if (beyond) ++reach;
+  }
+  TRY(const std::int64_t in_shards, truncate_shards(call, file, kept, reach));
   gained += in_shards;
   if (shrinks && kept < file.block_size()) {
     TRY(reply, truncate_base(as_root(call), op, file, kept));

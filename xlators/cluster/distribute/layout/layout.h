@@ -8,15 +8,14 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/cluster/layout_commit.h"
+
 namespace ashlar::distribute {
 
 /// One subvolume's part of a layout, as stored in the 16-byte xattr
 /// (docs/internals/distribution.md).
 struct Range {
-  /// No commit hash: a name that its hashed subvolume lacks is looked up on all subvolumes.
-  static constexpr std::uint32_t no_commit = 1;
-  /// As `no_commit`, and existing names were placed by earlier ranges.
-  static constexpr std::uint32_t changed = 2;
+  static constexpr std::uint32_t no_commit = layout_commit::none, changed = layout_commit::changed;
 
   std::uint32_t commit = no_commit;
   std::uint32_t type = 0;  ///< 1: set by the operator, never rewritten.

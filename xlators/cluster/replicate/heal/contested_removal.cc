@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "core/reached.h"
+#include "protocol/cluster/layout_commit.h"
 #include "protocol/cluster/lead.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 
@@ -69,6 +71,26 @@ Result<bool> is_removal_contested(Group& group, AnonymousInodes& anonymous, Call
   }
   if (is_changed) reached("replicate heal: one of two replicas has changed what the other removed");
   return is_changed;
+}
+
+Result<Void> remove_commit_hash(Group& group, Call& call, const InodePtr& directory) {
+  for (const std::size_t child : group.all()) {
+    const Result<Getxattr::Reply> stored = group.wind(
+        child, call,
+        Getxattr{.loc = Loc::of(directory), .name_ = std::string(keys::dht_layout.text)});
+    if (!stored && stored.error() == Errno::nodata) continue;
+    if (!stored) return std::unexpected(stored.error());
+    std::string layout(stored->dict.get_bytes(keys::dht_layout).value_or(""));
+    if (layout.size() < layout_commit::bytes) continue;
+    const std::uint64_t commit = from_big_endian(layout, layout_commit::bytes);
+    if (commit == layout_commit::none || commit == layout_commit::changed) continue;
+    layout.replace(0, layout_commit::bytes,
+                   to_big_endian(layout_commit::none, layout_commit::bytes));
+    Setxattr change{.loc = Loc::of(directory)};
+    change.dict.set_bytes(keys::dht_layout, layout);
+    TRY_VOID(group.wind(child, call, change));
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::replicate

@@ -21,4 +21,11 @@ namespace ashlar::replicate {
 Result<bool> is_removal_contested(Group& group, AnonymousInodes& anonymous, Call& call,
                                   std::size_t child, const Iatt& object, const Witness& changelog);
 
+/// The other subvolumes have carried out their parts of a contested removal, so the hashed one may
+/// lack the linkto file or the directory. This makes distribute look for the names of `directory`
+/// on all subvolumes, until the next rebalance. It must succeed before the name is restored.
+/// cost    up to 2 round trips for each child. Suspends.
+/// errors  a child's
+Result<Void> remove_commit_hash(Group& group, Call& call, const InodePtr& directory);
+
 }  // namespace ashlar::replicate

@@ -345,6 +345,7 @@ Result<ChildSet> Healer::with_unique_object(Call& call, const Loc& place, const 
       TRY(const bool is_contested,
           is_removal_contested(group_, anonymous_, call, child, stat, *found.witnesses[child]));
       if (is_contested) {
+        TRY_VOID(remove_commit_hash(group_, call, place.parent));
         group_.log().warning(
             "{} is kept, because {} has changed it and the other brick has "
             "removed or replaced it",
