@@ -294,7 +294,7 @@ bool Cluster::renew_brick(std::size_t brick) {
     std::filesystem::remove_all(entry.path());
   set_volume_id(brick);
   start_brick(brick);
-  if (shape().is_dispersed()) return true;
+  if (shape().is_dispersed(brick / shape().replica)) return true;
   constexpr int attempts_max = 20;
   for (int attempt = 0; attempt < attempts_max; ++attempt) {
     this_fiber::sleep_for(1s);
@@ -318,7 +318,7 @@ Result<Void> Cluster::replace_disk(std::size_t brick) {
   std::filesystem::create_directory(path(brick));
   prepare_disk(brick, 0755);
   begin_boot(*bricks_[brick]);
-  if (shape().is_dispersed()) return Void{};
+  if (shape().is_dispersed(brick / shape().replica)) return Void{};
   constexpr std::array<char, 12> counters = {0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1};
   const std::string own = "trusted.afr." + Volume::child(brick);
   check(BrickXattrs::of_served_brick().set(path(brick), own.c_str(), counters.data(),
