@@ -79,7 +79,8 @@ void release_brick_directory(const std::string& path, const Gfid& volume_id, boo
 /// Checks that the directory belongs to the volume. With `force`, a missing volume id is set, and a
 /// missing directory returns false (the brick cannot start) instead of an error. A brick of a
 /// redundant volume whose id was missing is marked for a complete heal. An id is never set on a
-/// plain disk if the volume requires encryption; that returns false too, as do missing_privileges().
+/// plain disk if the volume requires encryption; that returns false too, as does a lack of
+/// privileges.
 Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool force);
 
 /// Records a dispersed brick's position in its set at the first start, and compares it at each

@@ -21,6 +21,7 @@ PROGRAMS = {
 # (need, program, pattern) of the cases of GoogleTest that are not started, because they continue after a skip.
 CASES = [
     ("xattrs", "posix", "ComputedChecksumsTest.*"),
+    ("xattrs", "changelog", "ChangelogTest.AScanFindsWhatChangedWhileTheClockWasBehind"),
     ("xattrs", "shard", "ShardTest.NoFailureLosesWhatWasAcknowledged"),
     ("xattrs", "distribute", "LongTask.JobsMigrateAllFilesOfDirectoriesThatAreOnAllNodes"),
 ]

@@ -154,9 +154,11 @@ Output refuse_unsquashed(const Exchange& exchange) {
           "glusterd runs an earlier release, which does not know root-squash. Restart glusterd, "
           "remove the unused grant with 'gluster volume revoke {} {} key {}', and try again",
           text(exchange.request.args, "volname"), text(grant, "name"), text(grant, "key"))};
-  return show_access_change(
+  Output output = show_access_change(
       {exchange.request, refusal, exchange.xml, exchange.is_for_terminal, exchange.json},
       "volume authorize");
+  output.exit_code = 1;
+  return output;
 }
 
 Output show_authorize(const Exchange& exchange) {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/cluster/layout_commit.h"
+#include "protocol/encoding/layout_commit.h"
 
 namespace ashlar::distribute {
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "core/reached.h"
-#include "protocol/cluster/layout_commit.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/encoding/layout_commit.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 
