@@ -35,6 +35,9 @@ struct Request {
   Call& call;
   std::uint64_t rejections = 0;  ///< See rejections_key.
   ChangeId change = 0;           ///< Its ID, if it is a recorded change.
+  /// Heal moves a directory without the lock of its old name. If it overtook a running change of
+  /// that name, the brick would take the move for the effect of that change, and roll it back.
+  bool awaits_running = false;
 };
 
 /// A listing of a busy directory ends only if it outlasts the changes that it has met, so the wait
@@ -170,7 +173,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   Ipc::Reply list_older_clients() const;
   Ipc::Reply list_open_records();
   void take_decisions(const Call& call, Dict& xdata);
-  Result<std::vector<RecordPtr>> select(const Selector& selects);
+  Result<std::vector<RecordPtr>> select(const Request& request, const Selector& selects);
   Result<Void> wait_for(const Request& request, const std::vector<RecordPtr>& records);
   Result<Void> await(const Request& request, Access access, const Selector& selects);
   Result<Void> confirm(const Request& request, Access access, std::uint64_t rollbacks_before,
@@ -237,14 +240,16 @@ void NameRecords::take_decisions(const Call& call, Dict& xdata) {
 
 /// A running change counts only once it has taken effect. Until then it may be waiting for a lock
 /// or a delegation of the very client that asks. May suspend.
-Result<std::vector<RecordPtr>> NameRecords::select(const Selector& selects) {
+Result<std::vector<RecordPtr>> NameRecords::select(const Request& request,
+                                                   const Selector& selects) {
   std::vector<RecordPtr> matching, effective;
   for (const RecordPtr& record : table_.pending() | std::views::values)
     if (selects(*record->undo, static_cast<bool>(table_.owner_of(record->change))))
       matching.push_back(record);
   for (const RecordPtr& record : matching) {
+    const bool may_pass = record->is_running() && !request.awaits_running;
     TRY(const bool counts,
-        record->is_running() ? names_.shows(Effect(record->undo->effect)) : Result<bool>(true));
+        may_pass ? names_.shows(Effect(record->undo->effect)) : Result<bool>(true));
     if (counts) effective.push_back(record);
   }
   return effective;
@@ -276,7 +281,7 @@ Result<Void> NameRecords::wait_for(const Request& request, const std::vector<Rec
 /// errors  busy: see undecided_key
 Result<Void> NameRecords::await(const Request& request, Access access, const Selector& selects) {
   if (table_.pending().empty()) return Void{};
-  TRY(std::vector<RecordPtr> left, select(selects));
+  TRY(std::vector<RecordPtr> left, select(request, selects));
   TRY_VOID(wait_for(request, left));
   std::erase_if(left, [](const RecordPtr& record) { return !record->undo; });
   if (left.empty()) return Void{};
@@ -351,6 +356,7 @@ Result<RecordPtr> NameRecords::admit(Request request, Dict& xdata, const Effect&
   std::optional<Change> wanted = find<Change>(xdata, change_key);
   if (xdata.erase(change_key) && !wanted) return raise(Errno::inval, "the change is malformed");
   if (wanted) request.change = wanted->id;
+  request.awaits_running = !wanted && effect.source && request.call.pid == pids::self_heal;
   Result<Undo> undo = Undo{.effect = effect};
   for (;;) {
     const std::uint64_t rollbacks = table_.rollbacks();
