@@ -1,6 +1,6 @@
 """The gateway's memory does not grow with the number of versions that it lists and deletes.
 
-ASHLAR_S3_VERSIONS sets that number. A million take hours.
+ASHLAR_S3_VERSIONS sets that number. A million take about half an hour of CPU time.
 """
 
 import os

@@ -366,6 +366,28 @@ TEST_P(AtomicNamesTest, ARolledBackDirectoryKeepsAChangeThatRacedWithItsRemoval)
   });
 }
 
+TEST_P(AtomicNamesTest, HealDoesNotMoveADirectoryWhoseRemovalIsRunning) {
+  tap_bricks();
+  run_with_files([&](App& a, App& b) {
+    a.mkdir(a.name("d/empty"));
+    Rename move{.from = entry(b, "d/empty"), .to = b.name("d/moved")};
+    this_fiber::sleep_for(5s);
+    std::optional<Result<Rename::Reply>> moved;
+    brick_tap(0).on_request = [&](std::string_view fop, Dict&) {
+      if (fop != Rmdir::name || moved) return;
+      MessageWait waiting(brick_tap(0).last_client);  // as for a recall
+      waiting.begin();
+      Call call{.pid = pids::self_heal};
+      moved = static_cast<Xlator&>(tap(b, 0)).fop(call, move);
+    };
+    a.send(Rmdir{.loc = entry(a, "d/empty")});
+    brick_tap(0).on_request = {};
+    ASSERT_TRUE(moved && !*moved);
+    EXPECT_TRUE(moved->error().xdata.contains(name_votes::undecided_key));
+    EXPECT_FALSE(std::filesystem::exists(volume.bricks[0].path + "/d/moved"));
+  });
+}
+
 TEST_P(AtomicNamesTest, ARestartDoesNotUndoAChangeThatFollowsAFailedRemoval) {
   run_with_files([&](App& a, App& b) {
     const Loc directory = a.at("d");
