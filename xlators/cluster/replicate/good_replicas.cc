@@ -210,9 +210,15 @@ Result<ReplicaStates> GoodReplicas::look(const Call& caller, const InodePtr& ino
   ReplicaStates seen(group_.size());
   for (const std::size_t child : succeeded(answers)) seen[child] = read(answers, child);
   const ChildSet lacking = without_object(answers);
-  if (group_.thin_arbiter() != nullptr && !lacking.empty() &&
-      seen[answered(seen).front()]->stat.nlink == 0)
-    TRY_VOID(adopt_sole_holder(*keep, answered(seen).front()));
+  const std::size_t holder = answered(seen).front();
+  // A replica that has the vote, and blames the other one for this file, needs no further evidence.
+  const auto is_proven = [&] {
+    return group_.quorum().is_met(answered(seen)) &&
+           seen[holder]->witness.pending[lacking.front()][ChangeType::data] != 0;
+  };
+  if (group_.thin_arbiter() != nullptr && !lacking.empty() && seen[holder]->stat.nlink == 0 &&
+      !is_proven())
+    TRY_VOID(adopt_sole_holder(*keep, holder));
   else if (InodeState* known = find_state(*keep); known && answered(seen) == group_.all())
     known->sole_holder = {};
   // The replicas that are left of a removed file must not be served from the cache later.

@@ -246,6 +246,27 @@ TEST_F(ThinArbiterTest, AnUnlinkedFileIsNotReportedGoneWhileOneBrickHasItOpen) {
     }));
 }
 
+TEST_F(ThinArbiterTest, AnUnlinkedFileOnTheOnlyCurrentBrickSurvivesAReconnection) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
+    const auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(std::chrono::seconds(2));
+    group.stop(1);
+    make_file(client, "f", "text");
+    const FdPtr fd = open_file(client, "f");
+    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f", fd->inode())}));
+    settle();
+    group.start(1);
+    group.stop(0);
+    group.start(0);
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    const auto read = client.read(fd);
+    EXPECT_TRUE(read) << describe(read.error());
+    EXPECT_TRUE(client.write(fd, 0, "more"));
+    graph->stop();
+  }));
+}
+
 /// The second brick was stale when the file was unlinked, and the first has lost it since.
 void write_to_stale_sole_holder(SimGroup& group) {
   const auto graph = group.start_client();
