@@ -61,18 +61,20 @@ class Machine:
     def state(self):
         files = run(["find", *USUAL_DIRECTORIES, self.tree, self.home, "!", "-path", "/run/mount*"]).stdout
         return (sorted(line for line in files.splitlines() if not line.startswith(f"{self.tree}/bin")),
-                Path("/proc/self/mounts").read_text(), run(["ps", "-e", "-o", "comm="]).stdout)
+                Path("/proc/self/mounts").read_text().splitlines(), run(["ps", "-e", "-o", "comm="]).stdout.split())
 
     def assert_untouched(self):
         wait_for("the end of the demo's processes", lambda: self.state()[2] == self.before[2])
-        assert self.state() == self.before
+        for now, before in zip(self.state()[:2], self.before):
+            assert now == before, set(now) ^ set(before)
         assert select.select(self.servers, [], [], 0)[0] == [], "the demo has connected to another server"
 
 
 class Demo:
     def __init__(self, machine, who, name="demo"):
         self.machine, self.dir = machine, machine.home / name
-        self.prefix = [*who, "env", "-C", machine.home, f"HOME={machine.home}",
+        # The sandbox ignores SIGTERM, and a shell cannot trap a signal that is ignored when it starts.
+        self.prefix = [*who, "env", "--default-signal=TERM", "-C", machine.home, f"HOME={machine.home}",
                        f"PATH={machine.tree}/bin:{os.environ['PATH']}"]
         self.argv = [*self.prefix, machine.tree / "tools/demo", "--dir", self.dir, *machine.image]
 
@@ -97,7 +99,7 @@ class Demo:
                 yield found
             finally:
                 process.send_signal(signal.SIGTERM)
-                process.communicate(timeout=180)
+                process.communicate(timeout=60)
 
     def check_story(self, form, reason, *words):
         output = self.run(*words)
@@ -142,8 +144,10 @@ def test_a_container_gets_s3_beside_another_demo(box):
     assert len(own) == 5 and all(address.startswith("127.0.0.2:") for address in own), own
     second = Demo(machine, CONTAINER, "demo2")
     with second.until_interrupted("uploading 1000 objects"):
-        assert len(listeners() - others) == 10
-    assert not second.dir.exists() and listeners() - others == own
+        both = listeners() - others
+        assert len(both) in (9, 10) and own < both, (own, both)  # the demo is about to kill a brick
+    assert not second.dir.exists(), list(second.dir.iterdir())
+    wait_for("the second demo's ports to close", lambda: listeners() - others == own)
     assert run(re.search("Download an object: *(.*)", output)[1].split()).stdout.startswith("20001\n")
     demo.check_console()
     demo.stop()
