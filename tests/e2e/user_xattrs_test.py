@@ -201,6 +201,28 @@ def test_a_user_namespace_serves_the_user_form(box):
     assert_blame_is_obeyed(volume)
 
 
+def test_a_server_without_capabilities_refuses_what_would_hide_blame(box):
+    node, brick = box.node(glusterd=False), new_brick(box)
+    for directory in brick.parents:
+        if directory.is_relative_to(box.scratch):
+            directory.chmod(0o755)
+    node.run(["mkdir", "-p", "/run/gluster"])
+    node.run(["chown", "-R", "5001:5001", "/var/lib/glusterd", "/var/log/glusterfs", "/run", brick.parent])
+    node.start_glusterd(launcher=["setpriv", "--reuid=5001", "--regid=5001", "--clear-groups",
+                                  "env", "ASHLAR_SINGLE_USER=1"])
+    node.gluster("volume", "create", "vol", f"{node.address}:{brick}", "force")
+    node.gluster("volume", "start", "vol")
+    mount = node.mount(node, "vol", "acl")
+    (mount / "file").write_text("data")
+    assert ((mount / "file").stat().st_uid, (brick / "file").stat().st_uid) == (0, 5001)
+    expect_errno(errno.EPERM, os.chmod, mount / "file", 0o444)
+    expect_errno(errno.EPERM, os.chown, mount / "file", 1000, 1000)
+    expect_errno(errno.EPERM, os.open, mount / "closed", os.O_CREAT | os.O_WRONLY, 0o200)
+    expect_errno(errno.EPERM, os.mkdir, mount / "closed", 0o600)
+    assert "not permitted" in run(["setfacl", "-m", "u::-,u:1000:r", mount / "file"], check=False).stderr
+    assert sorted(os.listdir(brick)) == [".glusterfs", "file"] and (brick / "file").stat().st_mode & 0o600 == 0o600
+
+
 def check_trusted_form_is_left_alone(box, launcher):
     node = server(box, PRIVILEGED)
     volume = with_outdated_brick(node)
@@ -305,6 +327,40 @@ def test_existing_files_are_taken_in_only_if_the_form_can_store_them(box):
     taken_in = node.mount(node, "vol") / "directory/file"
     wait_for("the file's gfid, which a brick gives only after a second", taken_in.exists)
     assert taken_in.read_text() == "data"
+
+
+@timeout(200)
+def test_no_write_is_acknowledged_without_blame_on_full_disks(box):
+    xattr_form.switch_to_user()
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "replica3", options=[("storage.reserve", "0")])
+    mount = node.mount(node, "vol")
+    names = [str(number) for number in range(8)]
+    for number, name in enumerate(names):
+        (mount / name).write_text("old")
+        os.setxattr(mount / name, "user.padding", bytes(100 * number))  # for some files, blame needs a new block
+    volume.wait_until_healed()
+    volume.kill_brick(signal.SIGTERM)
+    fillers = [brick.parent / "filler" for brick in volume.bricks[1:]]
+    for filler in fillers:
+        for size in ("1M", "4k"):
+            filled = run(["dd", "if=/dev/zero", f"of={filler}", f"bs={size}", "oflag=append", "conv=notrunc"],
+                         check=False)
+        assert "No space left" in filled.stderr
+    acknowledged = []
+    for name in names:
+        written = run(["dd", f"of={mount / name}", "conv=notrunc,fsync"], stdin="new", check=False)
+        if written.returncode == 0:
+            acknowledged.append(name)
+        assert written.returncode == 0 or "No space left" in written.stderr, written.stderr
+    mount.unmount()
+    for filler in fillers:
+        filler.unlink()
+    volume.restart_brick()
+    volume.wait_until_healed()
+    for name in names:
+        contents = {(brick / name).read_text() for brick in volume.bricks}
+        assert contents == {"new"} or (name not in acknowledged and contents == {"old"}), (name, contents)
 
 
 def test_a_root_with_both_ids_or_the_wrong_form_is_refused(box):
