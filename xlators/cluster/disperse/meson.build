@@ -18,7 +18,7 @@ disperse_sources = files(
   'group_commit.cc', 'heal/name_recovery.cc',
   'locks.cc', 'lookup.cc', 'lookup_subset.cc', 'names.cc', 'put.cc', 'space.cc', 'stripe_io.cc', 'xattrs.cc',
   'heal/commands.cc', 'heal/data.cc', 'heal/deleted.cc', 'heal/sparse_write.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
-  'heal/small_file.cc', 'heal/verify.cc',
+  'heal/name.cc', 'heal/name_decision.cc', 'heal/small_file.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
   'copy_range.cc', 'transaction/align_versions.cc',
 )

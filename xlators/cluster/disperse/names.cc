@@ -13,8 +13,8 @@
 #include "xlators/cluster/common/last_link.h"
 #include "xlators/cluster/common/replace_check.h"
 #include "xlators/cluster/disperse/agreement.h"
-#include "xlators/cluster/disperse/classic/in_doubt.h"
 #include "xlators/cluster/disperse/disperse.h"
+#include "xlators/cluster/disperse/non-atomic/in_doubt.h"
 #include "xlators/cluster/disperse/put.h"
 
 namespace ashlar::disperse {

@@ -5,6 +5,7 @@
 
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/disperse/non-atomic/interrupted_removal.h"
 #include "xlators/cluster/disperse/stripe_io.h"
 #include "xlators/cluster/disperse/transaction/lock_policy.h"
 
@@ -75,7 +76,6 @@ class Healer final : public HealWork {
     ChildSet filled = {};  ///< The part of `right` that this heal has just rebuilt.
   };
   struct DataPlan;
-  struct Holders;
   struct RecreatedObject;
   struct DifferingNames;
 
@@ -119,15 +119,15 @@ class Healer final : public HealWork {
   Result<bool> has_differing_names(Call& call, const InodePtr& directory, ChildSet bricks);
   Result<Healed> for_each(const DifferingNames& names,
                           const std::function<Result<Healed>(const std::string&)>& work);
-  Result<Healed> heal_locked_name(Call& call, const HeldLock& held, const Loc& place);
   Result<std::optional<Healed>> heal_directory_locked(Call& call, const InodePtr& directory,
                                                       const Inspection& found, std::size_t most);
+
+  // name.cc
+  Result<Healed> heal_locked_name(Call& call, const HeldLock& held, const Loc& place);
+  Result<NameDecision> decide(Call& call, const HeldLock& held, const Loc& place,
+                              const Answers<Lookup>& answers, ChildSet members);
   Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
                        const Answers<Lookup>& answers, ChildSet same);
-  Result<bool> is_decodable(const Call& call, const InodePtr& file, const Holders& holders,
-                            ChildSet witnesses);
-  Result<bool> can_lock(const Call& call, const InodePtr& file, ChildSet holders,
-                        ChildSet witnesses);
   Result<Answers<Lookup>> look_at_name(Call& call, const HeldLock& held, const Loc& place);
   Result<bool> is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
                                const Lookup::Reply& directory);

@@ -79,7 +79,7 @@ class Healer::Recovery final : public cluster::NameRecovery {
   Result<Remains> assess(const File& file) override {
     const InodePtr inode = healer_.group_.inodes().intern(file.stat);
     if (is_quorum(file.holders)) {
-      TRY(const bool is_readable, healer_.can_lock(call_, inode, file.holders, {}));
+      TRY(const bool is_readable, can_lock(healer_.group_, call_, inode, file.holders, {}));
       if (is_readable) return Remains::whole;
     }
     const ChildSet versioned = with_version(file);

@@ -246,21 +246,4 @@ void Healer::purge_name_index(Call& call, const InodePtr& directory, ChildSet pr
   (void)group_.wind_all(present, call, purge);
 }
 
-/// The brick's index of the directory's changed names, itself a directory; null if there is none.
-Result<InodePtr> Healer::changed_names(Call& call, const InodePtr& directory, std::size_t child) {
-  TRY(const Getxattr::Reply found,
-      group_.wind(child, call,
-                  Getxattr{.loc = Loc::of(group_.inodes().root()),
-                           .name_ = std::string(index_keys::changes_list.text)}));
-  const auto gfid = found.dict.get_gfid(index_keys::changes_list);
-  if (!gfid || gfid->is_null())
-    return group_.raise(Errno::io, "the brick has no index of changed names");
-  const InodePtr index = group_.inodes().intern(*gfid, S_IFDIR);
-  const auto list =
-      group_.wind(child, call, Lookup{.loc = Loc::of(index, directory->gfid().text())});
-  if (list) return group_.inodes().intern(list->stat);
-  if (list.error() == Errno::noent || list.error() == Errno::stale) return InodePtr();
-  return std::unexpected(list.error());
-}
-
 }  // namespace ashlar::replicate

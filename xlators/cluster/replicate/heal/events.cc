@@ -8,6 +8,7 @@
 
 #include "core/report.h"
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/heal/name/repair.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -26,28 +27,26 @@ void Healer::post_split_brain(const Inode& inode, const char* type) const {
              {{"subvol", group_.domain()}, {"type", type}, {"file", gfid}, {"gfid", gfid}});
 }
 
-void Healer::post_split_brain(const Loc& place, const Inspection& found) const {
-  if (!group_.options().is_heal_daemon) return;
-  const ChildSet having = answered(found.seen);
-  if (having.empty()) return;
-  const Iatt& first = found.seen[having.front()]->stat;
-  const std::string parent = place.parent->gfid().text();
+void NameRepair::post_split_brain() const {
+  if (!group_.options().is_heal_daemon || having_.empty()) return;
+  const Iatt& first = stat_on(having_.front());
+  const std::string parent = place_.parent->gfid().text();
   std::map<std::string, std::string> fields = {
       {"subvol", group_.domain()},
-      {"file", fmt::format("<gfid:{}>/{}", parent, place.name)},
+      {"file", fmt::format("<gfid:{}>/{}", parent, place_.name)},
       {"gfid", parent},
       {"count", "2"}};
   const auto describe_child = [&](std::size_t child) {
-    const Iatt& stat = found.seen[child]->stat;
+    const Iatt& stat = stat_on(child);
     fields[fmt::format("child-{}", child)] = group_[child].xlator->name();
     fields[fmt::format("gfid-{}", child)] = stat.gfid.text();
     fields[fmt::format("type-{}", child)] = type_in_event(stat);
   };
-  for (const std::size_t child : having) {
-    const Iatt& stat = found.seen[child]->stat;
+  for (const std::size_t child : having_) {
+    const Iatt& stat = stat_on(child);
     if (stat.gfid == first.gfid && stat.type() == first.type()) continue;
     fields["type"] = stat.type() == first.type() ? "gfid" : "file";
-    describe_child(having.front());
+    describe_child(having_.front());
     describe_child(child);
     break;
   }

@@ -1,4 +1,4 @@
-// Decides which heals an object needs, and provides their common locking and changelog updates.
+// Decides which heals an object needs, and provides their common changelog updates.
 #include "xlators/cluster/replicate/heal/healer.h"
 
 #include <fcntl.h>
@@ -12,120 +12,7 @@
 
 namespace ashlar::replicate {
 
-// --- Locks --------------------------------------------------------------------------------------
-
-/// A brick drops heal's locks with the connection, and clients can then change what heal has
-/// examined. The requests of this call therefore fail on a connection that is made later.
-Call Healer::own_call(const Call& caller) const {
-  Call call;
-  call.locks_since = group_.lane().now();
-  // Heal info changes nothing.
-  call.pid = caller.pid == pids::heal_info ? caller.pid : pids::self_heal;
-  call.priority = Priority::least;
-  return deleted_files::reaching(call, deleted_files::reaches(caller));
-}
-
-/// A client must be able to heal the files that it has open, even if they are deleted.
-Call Healer::own_call(const Call& caller, const Inode& object) const {
-  const bool is_in_use = !group_.options().is_heal_daemon && object.open_fds() > 0;
-  return deleted_files::reaching(own_call(caller), is_in_use && !object.is_dir());
-}
-
-/// The children that a heal works with until its end; empty if too few are up. An operator's
-/// request needs all children.
-ChildSet Healer::present(const HealRequest& request) const {
-  const ChildSet up = group_.up();
-  const bool is_enough =
-      request.op == HealOp::none ? group_.quorum().may_heal(up) : up == group_.all();
-  return is_enough ? up : ChildSet();
-}
-
-/// Returns true if all of `present` granted the lock. With `breaks_ties`, a healer gives up if it
-/// got less than half of them, or exactly half without the first child.
-/// cost  as wait_lock. Suspends.
-bool Healer::lock_all(BrickLock& lock, ChildSet present, bool breaks_ties) {
-  Shield shield;
-  const Sessions sessions = group_.sessions();
-  lock.call.locks_since = group_.lane().now();  // undo() can send its update with this call
-  LockOutcome outcome = try_lock(group_, lock, present);
-  const std::size_t twice = outcome.granted.size() * 2;
-  const bool is_winner = twice > present.size() ||
-                         (twice == present.size() && outcome.granted.contains(present.front()));
-  if (!outcome.refused.empty() && (is_winner || !breaks_ties) && group_.up().contains(present)) {
-    unlock(group_, lock, outcome.granted);
-    outcome = wait_lock(group_, lock, present);
-  }
-  // A child that reconnects while heal waits for another one has dropped the lock again.
-  if (group_.same_session(outcome.granted, sessions) == present) return true;
-  unlock(group_, lock, outcome.granted);
-  return false;
-}
-
-void Healer::unlock_all(BrickLock& lock, ChildSet present) {
-  Shield shield;
-  unlock(group_, lock, present);
-}
-
-/// Runs `work`, which copies times, under the metadata lock. The caller's data or entry lock does
-/// not exclude a client that sets the times, and heal would undo that change on the sinks. Returns
-/// false if the lock was not granted.
-/// cost  2 round trips, and that of `work`. Suspends.
-bool Healer::with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
-                               const std::function<void()>& work) {
-  locks_.close(*inode, ChangeType::metadata);
-  BrickLock lock = BrickLock::make(group_, inode, Extent::whole(ChangeType::metadata), call);
-  if (!lock_all(lock, present, false)) return false;
-  work();
-  unlock_all(lock, present);
-  return true;
-}
-
 // --- Inspection ----------------------------------------------------------------------------------
-
-/// Heal decides by blame alone, so replicas on unverified bricks are blamed first. Where that
-/// fails, the result is incomplete and heal waits.
-/// cost  1 round trip; 3 more to blame. Suspends.
-Healer::Inspection Healer::look(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
-  Inspection found = look_once(call, loc, more, present);
-  if (loc.is_named() || call.pid == pids::heal_info || !is_blame_missing(group_, found.seen))
-    return found;
-  const Result<Void> blamed = blame_unverified(group_, loc.inode, found.seen, BlameSync::at_once);
-  if (blamed) return look_once(call, loc, more, present);
-  for (const std::size_t child : answered(found.seen)) {
-    if (!found.seen[child]->unverified_since) continue;
-    found.answers[child].emplace(std::unexpected(blamed.error()));
-    found.seen[child].reset();
-    found.witnesses[child].reset();
-  }
-  return found;
-}
-
-/// cost  1 round trip. Suspends.
-Healer::Inspection Healer::look_once(Call& call, const Loc& loc, const Dict& more,
-                                     ChildSet present) {
-  Lookup op{.loc = loc, .xdata = more};
-  replicas_.request(op.xdata);
-  Inspection found{.present = present,
-                   .answers = group_.wind_all(present, call, op),
-                   .seen = ReplicaStates(group_.size()),
-                   .witnesses = {}};
-  for (const std::size_t child : succeeded(found.answers))
-    found.seen[child] = replicas_.read(found.answers, child);
-  found.witnesses = witnesses_of(found.seen);
-  ThinArbiter* arbiter = group_.thin_arbiter();
-  if (arbiter == nullptr) return found;
-  // If the replicas blame each other, only a thin arbiter knows whose changes were acknowledged.
-  if (accused(found.witnesses, ChangeType::data) == group_.all() ||
-      accused(found.witnesses, ChangeType::metadata) == group_.all())
-    arbiter->inquire(true);
-  return found;
-}
-
-/// Returns nothing if the sources cannot be determined, or not until more children are up.
-std::optional<Direction> Healer::direction(const Inspection& found, ChangeType type) const {
-  if (found.present == group_.all()) return direction_of(group_, found.witnesses, type);
-  return find_direction_among(found.present, found.witnesses, type, group_.arbiters());
-}
 
 Needs Healer::needs(const ReplicaStates& seen, ChildSet whom) const {
   const Witnesses witnesses = witnesses_of(seen);
@@ -304,28 +191,11 @@ ChildSet Healer::keep_dirty(Call& call, const InodePtr& inode, ChildSet sinks) {
 
 /// As look(), but first blames the replicas that a failed write-back has damaged, if an intact one
 /// is left. The caller has locked the whole file. cost  1 round trip; 3 more to blame. Suspends.
-Healer::Inspection Healer::look_and_blame_damaged(Call& call, const InodePtr& inode,
-                                                  ChildSet present) {
+Inspection Healer::look_and_blame_damaged(Call& call, const InodePtr& inode, ChildSet present) {
   Inspection found = look(call, Loc::of(inode), {}, present);
   const ChildSet damaged = with_loss(found.seen) - accused(found.witnesses, ChangeType::data);
   if (damaged.empty() || blame_unless_last(group_, replicas_, inode, damaged).empty()) return found;
   return look(call, Loc::of(inode), {}, present);
-}
-
-/// The replicas in `torn` that a client could regard as good, because it may reach a quorum in
-/// which no child blames them.
-ChildSet Healer::readable_by_mistake(ChildSet torn, const Witnesses& witnesses,
-                                     ChangeType type) const {
-  ChildSet readable_by_mistake;
-  for (const std::size_t child : torn) {
-    ChildSet silent;
-    for (const std::size_t other : group_.all())
-      if (!witnesses[other] || witnesses[other]->pending[child][type] == 0) silent.add(other);
-    // The child may get the vote later.
-    if (group_.quorum().is_arbitrated() ? silent.contains(child) : group_.quorum().is_met(silent))
-      readable_by_mistake.add(child);
-  }
-  return readable_by_mistake;
 }
 
 /// Prepares a heal, see Healer. All present children blame a child that is down if one of them

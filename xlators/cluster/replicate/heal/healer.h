@@ -5,11 +5,9 @@
 #include <set>
 #include <span>
 
-#include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
 #include "xlators/cluster/replicate/faults.h"
-#include "xlators/cluster/replicate/heal/split_brain.h"
-#include "xlators/cluster/replicate/transaction/transaction.h"
+#include "xlators/cluster/replicate/heal/name/locked_name.h"
 
 namespace ashlar::replicate {
 
@@ -43,13 +41,9 @@ struct Needs {
 ///   takes the last one.
 /// - The absent child may still blame a child that was healed without it. When it returns, heal
 ///   finds equal replicas and clears that blame.
-class Healer final : public HealWork {
+class Healer final : public HealWork, private HealSteps {
  public:
-  explicit Healer(Engine& engine)
-      : group_(engine.group),
-        locks_(engine.locks),
-        replicas_(engine.replicas),
-        anonymous_(engine.group) {}
+  explicit Healer(Engine& engine) : HealSteps(engine) {}
 
   /// Whether enough children are up for the heals that do not need all of them.
   bool can_begin() const { return !present({}).empty(); }
@@ -108,22 +102,6 @@ class Healer final : public HealWork {
   }
 
  private:
-  /// The children's answers about an object, read under a lock.
-  struct Inspection {
-    ChildSet present;  ///< The children that take part in the heal.
-    Answers<Lookup> answers;
-    ReplicaStates seen;
-    Witnesses witnesses;
-    bool is_complete() const { return answered(seen) == present; }
-    /// The children whose object has a gfid. An interrupted creation leaves an object without one,
-    /// which has no other name and cannot be looked up on other children.
-    ChildSet with_gfid() const {
-      ChildSet children;
-      for (const std::size_t child : answered(seen))
-        if (!seen[child]->stat.gfid.is_null()) children.add(child);
-      return children;
-    }
-  };
   /// The source and the sinks of a heal.
   struct Plan {
     ChildSet present;
@@ -132,15 +110,6 @@ class Healer final : public HealWork {
     ChildSet healed;  ///< The sinks that have not failed so far.
   };
 
-  /// A file that is about to lose its last name on a child, although `keeper` has it under another.
-  struct RenamedFile {
-    InodePtr file;
-    std::size_t keeper = 0;
-    ChildSet in_doubt = {};  ///< The children on which the directory of that name is dirty.
-  };
-  /// Receives the file whose other names must be healed first. If null, the heal does not wait.
-  using Awaited = std::optional<RenamedFile>*;
-
   /// A byte range of a file.
   struct Part {
     std::uint64_t offset = 0;
@@ -148,17 +117,6 @@ class Healer final : public HealWork {
   };
 
   // healer.cc
-  Call own_call(const Call& caller) const;
-  Call own_call(const Call& caller, const Inode& object) const;
-  ChildSet present(const HealRequest& request) const;
-  bool lock_all(BrickLock& lock, ChildSet present, bool breaks_ties);
-  void unlock_all(BrickLock& lock, ChildSet present);
-  bool with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
-                         const std::function<void()>& work);
-  Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
-  Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
-  std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
-  ChildSet readable_by_mistake(ChildSet torn, const Witnesses& witnesses, ChangeType type) const;
   Result<Void> blame_absent(Call& call, const InodePtr& inode, ChangeType type, Witnesses& before,
                             ChildSet torn);
   ChildSet make_durable(Call& call, const InodePtr& inode, std::uint32_t type, ChildSet children);
@@ -173,6 +131,9 @@ class Healer final : public HealWork {
                         ChildSet unhealed, BrickLock* last = nullptr);
   Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
                            const Witnesses& before, ChildSet spared = {});
+
+  /// Posts AFR_SPLIT_BRAIN, in the self-heal daemon only. `type` is "data" or "metadata".
+  void post_split_brain(const Inode& inode, const char* type) const;
 
   // small_file.cc
   struct SmallFilePlan;
@@ -227,7 +188,6 @@ class Healer final : public HealWork {
                                         Healed& outcome);
   Result<Void> crawl(Call& call, const InodePtr& directory, EntryPlan& plan, std::size_t child,
                      Healed& outcome);
-  Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
   Result<Healed> heal_batch(Call& call, const InodePtr& directory,
                             std::span<const std::string> names, ChildSet present,
                             const std::function<void(const std::string&)>& when_healed);
@@ -248,39 +208,7 @@ class Healer final : public HealWork {
   Result<Void> heal_names_in_dirty_directories(const Call& caller, const RenamedFile& renamed);
   Result<std::set<Gfid>> dirty_directories(Call& call, ChildSet children);
 
-  // classic/in_doubt.cc
-  static ChildSet in_doubt(const Inspection& found, const Inspection& directory);
-  Result<ChildSet> carried_out_by_most(Call& call, const Inspection& found,
-                                       const Inspection& directory, ChildSet sources);
-  Result<ChildSet> keep_directory(Call& call, const Inspection& found, const Inspection& directory,
-                                  ChildSet authorities);
-  ChildSet removed_deciding_replica(Call& call, const Inspection& found,
-                                    const Inspection& directory, ChildSet sources);
-  bool is_removed_by_most(const Inspection& copies, const Inspection& directory,
-                          ChildSet having) const;
-  Result<ChildSet> with_changed_file(Call& call, const Inspection& found,
-                                     const Inspection& directory, ChildSet authorities);
-  Result<std::optional<std::size_t>> with_renamed_file(Call& call, const Inspection& found,
-                                                       const Inspection& directory,
-                                                       ChildSet sources, ChildSet keepers);
-  bool may_have_missed(std::size_t child, const Inspection& found, const Inspection& directory,
-                       ChildSet having) const;
-  bool is_file_of_arbiter_void(Call& call, const Inspection& found, const Inspection& directory,
-                               ChildSet sources);
-  ChildSet decisive(const Inspection& found, const Inspection& directory) const;
-  Result<ChildSet> first_present(Call& call, const Inspection& found, const Inspection& directory);
-  Result<bool> may_be_carried_out(Call& call, const Loc& place, const Inspection& found,
-                                  const Inspection& directory, ChildSet right);
-  Result<bool> is_name_indexed(Call& call, std::size_t child, const Loc& place);
-  std::optional<std::size_t> majority_object(const Inspection& found, ChildSet sources) const;
-  ChildSet failed_directories(Call& call, const Inspection& found, const Inspection& directory);
-  std::optional<std::size_t> rename_survivor(const Inspection& found, ChildSet sources) const;
-  Result<std::optional<std::size_t>> first_in_doubt(Call& call, const Loc& place,
-                                                    const Inspection& found,
-                                                    const Inspection& directory, ChildSet sources);
-
-  // name.cc
-  Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
+  // name/heal_name.cc
   Result<Healed> lock_and_heal_name(const Call& caller, const Loc& place, ChildSet present,
                                     const HealRequest& request, Awaited awaited);
   Result<Healed> heal_name_after(const Call& caller, const RenamedFile& renamed, const Loc& place,
@@ -288,61 +216,6 @@ class Healer final : public HealWork {
   Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
                                   const Inspection& directory, const HealRequest& request,
                                   Awaited awaited);
-  struct Authorities;
-  Result<std::optional<Authorities>> find_authorities(Call& call, const Loc& place,
-                                                      const Inspection& found,
-                                                      const Inspection& directory, ChildSet sources,
-                                                      const HealRequest& request);
-  Result<Healed> remove_unless_last(Call& call, const Loc& place, const Inspection& found,
-                                    const Inspection& directory);
-  Result<std::optional<std::size_t>> decide_object(Call& call, const Loc& place,
-                                                   const Inspection& found,
-                                                   const Inspection& directory,
-                                                   const Direction& direction, ChildSet authorities,
-                                                   ChildSet rivals, const HealRequest& request);
-  Result<Healed> propagate_object(Call& call, const Loc& place, const Inspection& found,
-                                  const Inspection& directory, std::size_t source,
-                                  ChildSet without_gfid);
-  Result<ChildSet> with_unique_object(Call& call, const Loc& place, const Inspection& found,
-                                      const Inspection& directory, ChildSet authorities);
-  Result<bool> undo_interrupted_mkdir(Call& call, const Loc& place, const Inspection& found,
-                                      const Inspection& directory);
-  Result<bool> remove_if_empty(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  bool resolve_stray(Call& call, std::size_t child, const Loc& place, const Inspection& found,
-                     ChildSet made);
-  void report_conflict(const Loc& place, const Inspection& found, const Inspection& directory,
-                       std::string_view what);
-  /// Post AFR_SPLIT_BRAIN, in the self-heal daemon only. `type` is "data" or "metadata".
-  void post_split_brain(const Inode& inode, const char* type) const;
-  void post_split_brain(const Loc& place, const Inspection& found) const;
-  Result<Void> record_name(Call& call, const Loc& place, const Inspection& directory);
-  Result<Void> resolve_gfidless(Call& call, const Loc& place, const Inspection& found,
-                                const Inspection& directory, const HealRequest& request);
-  Result<Void> give_gfid(Call& call, const Loc& place, const Inspection& found,
-                         const HealRequest& request);
-  Result<Void> remove_other_type(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  Result<bool> needs_all_children(Call& call, const Inspection& found, const Inspection& directory,
-                                  ChildSet authorities);
-  bool may_heal_degraded(const Inspection& found, ChildSet right) const;
-  bool has_lost_replica(Call& call, const Inspection& found, const Inspection& directory,
-                        ChildSet right);
-  Result<std::optional<RenamedFile>> find_renamed(Call& call, const Inspection& found,
-                                                  ChildSet losers, ChildSet keepers);
-  Result<bool> must_wait(Call& call, const Inspection& found, const Inspection& directory,
-                         ChildSet keepers, Awaited awaited);
-  std::optional<std::size_t> choose_object(const Inspection& found, ChildSet having,
-                                           const HealRequest& request) const;
-  Result<Void> recreate(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                        const Inspection& found, ChildSet having);
-  Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
-  Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
-  Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
-                    const Iatt& stat, bool is_there, Dict xdata);
-
-  Group& group_;
-  EagerLocks& locks_;
-  GoodReplicas& replicas_;
-  AnonymousInodes anonymous_;
 };
 
 }  // namespace ashlar::replicate

@@ -2,6 +2,7 @@
 #include "xlators/cluster/common/recovery/name_recovery.h"
 
 #include "xlators/cluster/replicate/heal/healer.h"
+#include "xlators/cluster/replicate/heal/name/repair.h"
 #include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
@@ -35,7 +36,8 @@ class Healer::Recovery final : public cluster::NameRecovery {
       const Inspection found = healer.look_at_name(call, place, locked);
       if (!found.seen[source] || (answered(found.seen) | without_object(found.answers)) != locked)
         return std::unexpected(most_relevant_error(found.answers));
-      TRY_VOID(healer.propagate_object(call, place, found, directory, source, {}));
+      TRY_VOID(NameRepair(LockedName(healer, call, place, found, directory), healer)
+                   .propagate_object(source, {}));
       return Void{};
     }
 

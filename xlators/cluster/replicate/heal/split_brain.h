@@ -36,7 +36,7 @@ std::optional<std::size_t> pick_object(std::string_view policy, const HealReques
 /// The replicas of a directory that are no sources, but are not outvoted either: at most half of
 /// the set blames them, and they blame each of those in turn. A name that only they have may be an
 /// acknowledged one. Empty while a child is missing, and after an interrupted change, for which
-/// classic/in_doubt.cc has the rules.
+/// InterruptedChange has the rules.
 ChildSet contesting(const Witnesses& witnesses, ChildSet sources);
 
 }  // namespace ashlar::replicate

@@ -1,4 +1,5 @@
 test('disperse-codec', executable('disperse_codec_test', 'codec_test.cc', 'payloads_test.cc',
+  'name_decision_test.cc', '../../../../../xlators/cluster/disperse/heal/name_decision.cc',
   link_with: disperse_codec_lib, dependencies: [core_dep, dependency('libcrypto'), gtest_main_dep]))
 # On simulated bricks; `meson test` builds their modules first.
 test('disperse', executable('disperse_test', 'basic_test.cc', 'fault_test.cc', 'few_messages_test.cc', 'heal_test.cc',

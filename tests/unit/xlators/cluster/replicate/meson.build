@@ -1,4 +1,5 @@
 test('replicate-changelog', executable('replicate_changelog_test', 'changelog_test.cc',
+  'name_decision_test.cc',
   link_whole: replicate_lib,
   dependencies: [rpc_dep, gtest_main_dep]))
 # On simulated bricks; `meson test` builds their modules first.
