@@ -92,7 +92,7 @@ constexpr std::array features = {
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
     Feature{"no-space", &Shape::lacks_space, 5,
             [](const Shape& shape) { return !shape.has_disk_faults(); }},
-    Feature{"classic", &Shape::is_classic, 15,
+    Feature{"non-atomic", &Shape::is_non_atomic, 15,
             [](const Shape& shape) { return shape.has_redundancy() && !has_outages(shape); }},
     Feature{"defaults", &Shape::has_default_options, 0},
     Feature{"away", &Shape::has_absences, 60, has_outages},

@@ -54,7 +54,7 @@ struct Shape {
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_bitrot = false;
   bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
-  bool is_classic = false;   ///< cluster.atomic-names is off.
+  bool is_non_atomic = false;   ///< cluster.atomic-names is off.
   bool needs_first_brick = false;  ///< Two replicas have cluster.quorum-type auto.
   /// The bricks store their xattrs in the user form, and applications make no symbolic links.
   bool has_user_xattrs = false;
@@ -105,7 +105,7 @@ struct Shape {
   /// One of two replicas serves alone if it has the vote of a thin arbiter, or the lead.
   bool has_vote() const { return replica == 2 && spares_any_brick(); }
   bool has_lead() const { return has_vote() && !has_thin_arbiter; }
-  bool has_atomic_names() const { return has_redundancy() && !is_classic; }
+  bool has_atomic_names() const { return has_redundancy() && !is_non_atomic; }
   /// Whether a quorum of each set keeps its records of changed names.
   bool keeps_name_records() const {
     return has_atomic_names() && guarantee != Guarantee::durability;

@@ -89,7 +89,7 @@ class Series(NamedTuple):
 
     def has_records(self) -> bool:
         """Returns whether the operation must leave the records of features/name-records."""
-        return self.volume.removesuffix(",trash") in CLASSIC and self.operation in OF_NAMES
+        return self.volume.removesuffix(",trash") in NON_ATOMIC and self.operation in OF_NAMES
 
     def text(self) -> str:
         """Returns the value of the simulator's --sweep."""
@@ -105,7 +105,7 @@ class Series(NamedTuple):
 CREATIONS = {"stripe": "stripe", "distribute2": "distribute2,shard"}
 
 # These layouts repeat the changes of names without the records of features/name-records.
-CLASSIC = ("replica2", "replica3", "arbiter", "2x3", "disperse3", "disperse6")
+NON_ATOMIC = ("replica2", "replica3", "arbiter", "2x3", "disperse3", "disperse6")
 OF_NAMES = [name for name, (_, operation) in OPERATIONS.items()
             if operation.split()[0] in ("create", "mknod", "symlink", "mkdir", "link", "unlink", "rmdir", "rename")]
 
@@ -118,8 +118,8 @@ def series_of(name: str) -> Iterator[Series]:
                 if layout.has_subvolumes or operation in OF_ANY_VOLUME)
 
     yield from combine(name, layout.faults, OPERATIONS)
-    if name in CLASSIC:
-        yield from combine(f"{name},classic", layout.faults, OF_NAMES)
+    if name in NON_ATOMIC:
+        yield from combine(f"{name},non-atomic", layout.faults, OF_NAMES)
     if name in CREATIONS:
         yield Series(CREATIONS[name], "crash", "create")
     for feature, operations in FEATURES.items():

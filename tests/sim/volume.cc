@@ -97,7 +97,7 @@ void Volume::set_features() {
     options["cluster.relay-writes"] = "always";
     overrides_.push_back({"*-replicate-*", "ashlar.relay-min-size", "1"});
   }
-  if (shape_.is_classic) options["cluster.atomic-names"] = "off";
+  if (shape_.is_non_atomic) options["cluster.atomic-names"] = "off";
   if (shape_.has_clones) overrides_.push_back({"*-dht", "ashlar.clone-min-size", "1"});
 }
 

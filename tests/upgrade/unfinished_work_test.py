@@ -29,7 +29,7 @@ def had_atomic_renames():
     return previous_pool_version() >= 6
 
 
-class ClassicProgram(Program):
+class NonAtomicProgram(Program):
     """An interrupted rename before release 0.4.0 can leave both names, and only heal makes its outcome final."""
 
     def observe(self, mount, is_acknowledged):
@@ -89,7 +89,7 @@ class Upgrade:
 
     def upgrade_node(self, node, old, new):
         self.volume.wait_for_bricks(old.mount, self.brick_count)
-        interrupted = self.new_programs(Program if had_atomic_renames() else ClassicProgram, old.mount, PROGRAMS)
+        interrupted = self.new_programs(Program if had_atomic_renames() else NonAtomicProgram, old.mount, PROGRAMS)
         missed = self.new_programs(Program, old.mount, 4)
         self.command("heal", "disable")
         self.interrupt(interrupted, old, new)

@@ -129,7 +129,7 @@ Result<Void> put_new_file(Xlator& self, const Record& record, const Create& crea
   return Void{};
 }
 
-/// An interrupted rename can leave both names in a classic set.
+/// An interrupted rename can leave both names in a non-atomic set.
 Result<Void> finish_rename(Xlator& self, Call& call, const Record& record, const Loc& old_name) {
   reached("delegations: an interrupted logged rename has left both names");
   Unlink unlink{.loc = old_name};
