@@ -211,6 +211,33 @@ TEST_F(HealRenameTest, AFileKeepsANameWhileAnotherBrickIsAway) {
       }));
 }
 
+/// If heal restored the old name while a brick is away, the majority's new name would stay as well.
+TEST_F(HealRenameTest, AMajoritysRenameIsNotHalfUndoneWhileOneOfItsBricksIsAway) {
+  REQUIRE_BRICKS(simulate(1, {}, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, d, "from", "first");
+    const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+    leave_one_good(group, client, d);
+    leave_one_good(group, client);
+    rename_without_good(group, client, Loc::of(d, "from", file), "to");
+    this_fiber::sleep_for(3s);
+    group.stop(2);
+    group.start(good);
+    settle();
+    (void)client.lookup(d, "from");  // This heals the name, or fails because the name must wait.
+    this_fiber::sleep_for(3s);
+    group.start(2);
+    settle();
+    heal_all(group);
+    EXPECT_EQ(client.content("to").value_or("?"), "first");
+    EXPECT_FALSE(client.lookup(d, "from"));
+    graph->stop();
+  }));
+}
+
 /// The file's new name cannot be healed before its old one.
 TEST_F(HealRenameTest, AFileMovesIntoADirectoryThatHasTakenItsName) {
   REQUIRE_BRICKS(simulate(1, {.bricks = 2}, [&](SimGroup& group) {

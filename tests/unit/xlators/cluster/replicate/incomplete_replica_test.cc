@@ -1058,6 +1058,52 @@ TEST_F(IncompleteReplicaTest, AMajorityKeepsItsLastNameForAFileThatAMinorityHasR
   });
 }
 
+/// Brick 0 alone has renamed the file, and a quorum blames each of the others in both directories.
+/// If the heal of the old name did not wait for the new one, it would keep the file's last name.
+TEST_F(IncompleteReplicaTest, TheOnlySourcesRenameLeavesOneNameIfTheOldOneIsHealedFirst) {
+  with({}, [&](GroupClient& client) {
+    const InodePtr d = make_directory(client, client.root(), "d");
+    const InodePtr e = make_directory(client, client.root(), "e");
+    make_file(client, d, "from", "content");
+    const InodePtr file = client.inode(client.lookup(d, "from")->stat);
+    settle();
+    for (const std::size_t brick : {1U, 2U}) fail_on(client, brick, Rename::name);
+    EXPECT_FALSE(client.send(Rename{.from = Loc::of(d, "from", file), .to = Loc::of(e, "to")}));
+    settle();
+    for (const std::size_t brick : {1U, 2U}) {
+      fail_on(client, brick, {});
+      for (const char* directory : {"/d", "/e"}) {
+        set_xattr(group->path(brick) + directory, "trusted.afr.dirty", std::string(12, '\0'));
+        for (const std::size_t accuser : {std::size_t{0}, 3 - brick})
+          set_xattr(group->path(accuser) + directory, "trusted.afr." + SimGroup::child(brick),
+                    one_entry_change);
+      }
+    }
+    EXPECT_EQ(outcome(client, Lookup{.loc = Loc::of(d, "from")}), Errno::noent);
+    run_daemon();
+    EXPECT_EQ(client.content(e, "to").value_or("?"), "content");
+    EXPECT_FALSE(std::filesystem::exists(group->path(0) + "/d/from"));
+  });
+}
+
+/// The rename reaches only brick 0 while brick 2 is down, so the two sources have different files.
+TEST_F(IncompleteReplicaTest, AHalfReplacedNameCanBeUsedBeforeTheOldNameIsHealed) {
+  with({}, [&](GroupClient& client) {
+    const InodePtr d = make_directory(client, client.root(), "d");
+    make_file(client, "f", "renamed");
+    make_file(client, d, "to", "replaced");
+    const Loc to = Loc::of(d, "to", client.inode(client.lookup(d, "to")->stat));
+    settle();
+    without(2, [&] {
+      fail_on(client, 1, Rename::name);
+      EXPECT_FALSE(client.send(Rename{.from = named(client, "f"), .to = to}));
+      fail_on(client, 1, {});
+    });
+    const std::string content = client.content(d, "to").value_or("error");
+    EXPECT_TRUE(content == "renamed" || content == "replaced") << content;
+  });
+}
+
 /// The rename reaches only brick 0, and the unlink of the old name only brick 2. Each has one of
 /// the two files, and brick 1 has neither.
 TEST_F(IncompleteReplicaTest, AnInterruptedRenameAndUnlinkLeaveNoSplitBrain) {
