@@ -15,7 +15,6 @@
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/mandatory_locks.h"
-#include "xlators/cluster/replicate/transaction/partial_change.h"
 #include "xlators/cluster/replicate/transaction/reply.h"
 
 namespace ashlar::replicate {

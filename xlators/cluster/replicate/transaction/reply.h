@@ -1,6 +1,7 @@
 // Builds the reply to a successful transaction from the answers of the children.
 #pragma once
 
+#include "protocol/recycle.h"
 #include "xlators/cluster/replicate/transaction/transaction.h"
 
 namespace ashlar::replicate {
@@ -29,7 +30,7 @@ ReplySources Transaction<F>::reply_sources(const Answers<F>& answers, ChildSet g
 
 template <Change F>
 Result<typename F::Reply> Transaction<F>::merge(Answers<F>& answers, ChildSet good) {
-  good = good - with_old_file(answers, good);
+  good = good - with_old_file(op_, answers, good);
   const Inode& about = *refs_.front().held->inode();
   const auto [attributes, size] = reply_sources(answers, good);
   const std::size_t child = replicas_.choose(attributes, about.gfid(), about.is_dir());
