@@ -11,6 +11,7 @@
 #include "glusterd/heal/set_survey.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/state/pool_version.h"
 #include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
@@ -266,6 +267,15 @@ class SetVerdict {
 };
 
 }  // namespace
+
+Outcome<Void> check_pool_can_survey(const ClusterState& state) {
+  const std::string older = peers_older_than(state, heal_survey_version);
+  if (older.empty()) return Void{};
+  return refuse(fmt::format(
+      "the other bricks cannot be checked for missing changes until all nodes run release 0.3.0 or "
+      "later. Upgrade Ashlar and restart glusterd on: {}",
+      older));
+}
 
 Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,

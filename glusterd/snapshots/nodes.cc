@@ -24,9 +24,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// The self-heal daemon looks up every object that the missing bricks have missed a change of.
-constexpr Nanos heal_inspection_wait = std::chrono::hours(1);
-
 /// The essential xattrs of the brick whose names depend on the volume.
 std::string volume_xattr_names(const Volume& volume, const Brick& brick) {
   std::vector<std::string> names;
@@ -42,12 +39,6 @@ std::string volume_xattr_names(const Volume& volume, const Brick& brick) {
   return fmt::format("{}", fmt::join(names, " "));
 }
 
-std::unexpected<CommandError> cannot_do_without(const Snapshot& capture, const std::string& cause) {
-  return refuse(fmt::format("the snapshot cannot do without {}, because {}",
-                            fmt::join(capture.missing_bricks, ", "), cause),
-                cli_protocol::op_errno::brick_down);
-}
-
 Gfid id_in(const Json& args, const std::string& key) {
   return Gfid::parse(text_in(args, key)).value_or(Gfid::null());
 }
@@ -57,7 +48,7 @@ Gfid id_in(const Json& args, const std::string& key) {
 // --- Sending -------------------------------------------------------------------------------------
 
 std::vector<Outcome<Json>> SnapshotNodes::ask_all(const std::vector<Brick>& bricks,
-                                                  const Json& args, std::optional<Nanos> wait) {
+                                                  const Json& args) {
   std::vector<Gfid> nodes;
   for (const Brick& brick : bricks)
     if (std::ranges::find(nodes, brick.node) == nodes.end()) nodes.push_back(brick.node);
@@ -70,8 +61,7 @@ std::vector<Outcome<Json>> SnapshotNodes::ask_all(const std::vector<Brick>& bric
                     cli_protocol::op_errno::node_down);
     }
     const auto request = local_request(cli_protocol::op::snapshot_node, args);
-    const Result<cli_protocol::Reply> reply =
-        wait ? pool_.ask(*node, request, *wait) : pool_.ask(*node, request);
+    const Result<cli_protocol::Reply> reply = pool_.ask(*node, request);
     if (!reply) return refuse(describe(reply.error()), cli_protocol::op_errno::node_down);
     if (reply->op_ret != 0) return refuse(reply->op_errstr, reply->op_errno);
     return reply->data;
@@ -111,30 +101,14 @@ Outcome<std::set<std::string>> SnapshotNodes::check_ready(const Snapshot& captur
 Outcome<Void> SnapshotNodes::check_complete(const Snapshot& capture) {
   if (capture.missing_bricks.empty()) return Void{};
   const auto is_missing = [&](const Brick& brick) { return !has_captured(capture, brick); };
-  if (pool_version(cluster_.state()) < heal_survey_version) return ask_heal_daemons(capture);
-  const Outcome<LossWarning> checked =
-      check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
+  const Outcome<LossWarning> checked = [&]() -> Outcome<LossWarning> {
+    TRY_VOID(check_pool_can_survey(cluster_.state()));
+    return check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
+  }();
   if (checked) return Void{};
-  return cannot_do_without(capture, checked.error().text);
-}
-
-// While a node is too old to read its bricks, a self-heal daemon compares the files instead.
-Outcome<Void> SnapshotNodes::ask_heal_daemons(const Snapshot& capture) {
-  for (const Outcome<Json>& reply :
-       ask_all(capturing_bricks(capture), {{"action", "inspect"}, {"id", capture.id}},
-               heal_inspection_wait)) {
-    TRY(const Json answer, reply);
-    if (const std::string obstacle = text_in(answer, "obstacle"); !obstacle.empty())
-      return cannot_do_without(capture, obstacle);
-    if (const std::string failure = text_in(answer, "failure"); !failure.empty())
-      return refuse(
-          fmt::format(
-              "the self-heal daemon cannot check that the other bricks have every change of {}: "
-              "{}. Start the bricks and the daemon with 'gluster volume start {} force'",
-              fmt::join(capture.missing_bricks, ", "), failure, capture.origin.name),
-          cli_protocol::op_errno::brick_down);
-  }
-  return Void{};
+  return refuse(fmt::format("the snapshot cannot do without {}, because {}",
+                            fmt::join(capture.missing_bricks, ", "), checked.error().text),
+                cli_protocol::op_errno::brick_down);
 }
 
 Outcome<std::vector<Json>> SnapshotNodes::send(const Snapshot& capture, const char* request,
@@ -178,7 +152,12 @@ std::vector<SnapshotBrickStatus> SnapshotNodes::status(const Snapshot& snapshot)
 Outcome<Json> SnapshotNodes::serve(const Json& args) {
   const std::string action = text_in(args, "action");
   if (action == "check") return serve_check(args);
-  if (action == "inspect") return serve_inspect(id_in(args, "id"));
+  // Earlier releases send this in a pool that has a node of release 0.2.0.
+  if (action == "inspect")
+    return refuse(
+        "a snapshot cannot do without a brick until all nodes are upgraded. Start the brick, or "
+        "upgrade Ashlar and restart glusterd on all nodes",
+        cli_protocol::op_errno::brick_down);
   if (action == "send") return serve_send(args);
   if (action == "status") return serve_status(id_in(args, "id"));
   return refuse(fmt::format("\"{}\" is not a snapshot request of this release", action));
@@ -217,33 +196,6 @@ Outcome<Snapshot> SnapshotNodes::find_capture(const Gfid& id, bool may_lag) {
   if (found == nullptr || found->phase != SnapshotPhase::capturing)
     return refuse("the snapshot was deleted in the meantime");
   return *found;
-}
-
-// The node of the first remaining brick answers for a set.
-Outcome<Json> SnapshotNodes::serve_inspect(const Gfid& id) {
-  TRY(const Snapshot capture, find_capture(id, true));
-  const auto takes_part = [&](const Brick& brick) { return has_captured(capture, brick); };
-  Json reply = Json::object();
-  for (const std::span<const Brick> set : brick_sets(capture.origin)) {
-    std::vector<std::string> leaves;
-    for (const Brick& brick : set)
-      if (!takes_part(brick)) leaves.push_back(leaf_name(capture.origin, brick));
-    const auto first = std::ranges::find_if(set, takes_part);
-    if (leaves.empty() || first == set.end() || !bricks_.is_local(*first)) continue;
-    const auto inspect = [&] {
-      return self_heal_.ask(capture.origin.name, msg::xlator_op,
-                            {{"action", "remaining-bricks"}, {"leaves", leaves}},
-                            heal_inspection_wait);
-    };
-    // The daemon may not have reconnected to a brick that has just started.
-    const Nanos deadline = lane_.now() + std::chrono::seconds(15);
-    Result<Json> answer = inspect();
-    while (!answer && lane_.now() < deadline &&
-           this_fiber::sleep_for(std::chrono::milliseconds(250)) != Wake::canceled)
-      answer = inspect();
-    reply[brick_name(*first)] = answer ? *answer : Json{{"failure", describe(answer.error())}};
-  }
-  return reply;
 }
 
 Outcome<Json> SnapshotNodes::serve_send(const Json& args) {

@@ -4,13 +4,11 @@
 
 #include <map>
 #include <nlohmann/json_fwd.hpp>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "glusterd/rebalance/rebalance.h"
-#include "glusterd/services/self_heal.h"
 #include "glusterd/snapshots/processes.h"
 
 namespace ashlar::glusterd {
@@ -29,13 +27,12 @@ struct SnapshotBrickStatus {
 class SnapshotNodes {
  public:
   /// The arguments must outlive this object.
-  SnapshotNodes(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks, SelfHeal& self_heal,
-                Rebalances& rebalances, SnapshotProcesses& processes)
+  SnapshotNodes(Lane& lane, Cluster& cluster, Pool& pool, Bricks& bricks, Rebalances& rebalances,
+                SnapshotProcesses& processes)
       : lane_(lane),
         cluster_(cluster),
         pool_(pool),
         bricks_(bricks),
-        self_heal_(self_heal),
         rebalances_(rebalances),
         processes_(processes) {}
 
@@ -62,14 +59,11 @@ class SnapshotNodes {
  private:
   /// Returns the reply for each of `bricks`, in order.
   std::vector<Outcome<nlohmann::json>> ask_all(const std::vector<Brick>& bricks,
-                                               const nlohmann::json& args,
-                                               std::optional<Nanos> wait = {});
-  Outcome<Void> ask_heal_daemons(const Snapshot& capture);
+                                               const nlohmann::json& args);
   /// The record of a capture in progress. Waits for it if `may_lag` is set.
   Outcome<Snapshot> find_capture(const Gfid& id, bool may_lag);
   /// The highest features.recycle-min-free of the bins on the file system of this local brick.
   double percent_to_keep_free(const Brick& brick) const;
-  Outcome<nlohmann::json> serve_inspect(const Gfid& id);
   Outcome<nlohmann::json> serve_check(const nlohmann::json& args);
   Outcome<nlohmann::json> serve_send(const nlohmann::json& args);
   nlohmann::json serve_status(const Gfid& id);
@@ -78,7 +72,6 @@ class SnapshotNodes {
   Cluster& cluster_;
   Pool& pool_;
   Bricks& bricks_;
-  SelfHeal& self_heal_;
   Rebalances& rebalances_;
   SnapshotProcesses& processes_;
 };

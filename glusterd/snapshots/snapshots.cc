@@ -7,8 +7,8 @@ namespace ashlar::glusterd {
 
 Snapshots::Snapshots(Services& services)
     : processes(services.lane, services.settings, services.cluster, services.bricks),
-      nodes(services.lane, services.cluster, services.pool, services.bricks, services.self_heal,
-            services.rebalances, processes),
+      nodes(services.lane, services.cluster, services.pool, services.bricks, services.rebalances,
+            processes),
       captures(services.lane, services.cluster, services.pool, services.bricks, nodes),
       brick_work(services.lane, services.settings, services.cluster, services.bricks,
                  services.self_heal, processes, nodes),

@@ -21,28 +21,26 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr Nanos spare_question_wait = std::chrono::seconds(10);
-constexpr Nanos file_inspection_wait = std::chrono::hours(1);
 
 Outcome<Json> ask_spare_question(Services& services, const Gfid& uuid, const Volume& volume,
-                                 Json args, Nanos wait = spare_question_wait) {
+                                 Json args) {
   args["volname"] = volume.name;
   if (uuid == services.cluster.state().node) return answer_spare_question(services, Fields(args));
   const std::optional<Pool::Node> node = services.pool.find(uuid);
   if (!node) return refuse("its node is not in the pool");
   if (!node->is_connected) return refuse(fmt::format("{} is not connected", node->name()));
   const auto request = local_request(cli_protocol::op::volume_spare_node, std::move(args));
-  TRY(cli_protocol::Reply reply, or_refuse(services.pool.ask(*node, request, wait)));
+  TRY(cli_protocol::Reply reply, or_refuse(services.pool.ask(*node, request, spare_question_wait)));
   if (reply.op_ret != 0) return refuse(reply.op_errstr);
   return std::move(reply.data);
 }
 
+/// Earlier releases require the field `inspects_files`.
 Outcome<Json> ask_about_loss(Services& services, const Volume& volume, const Brick& lost,
-                             const Brick& survivor, bool inspects_files) {
-  return ask_spare_question(services, survivor.node, volume,
-                            {{"question", "lost-brick"},
-                             {"leaf", leaf_name(volume, lost)},
-                             {"inspects_files", inspects_files}},
-                            inspects_files ? file_inspection_wait : spare_question_wait);
+                             const Brick& survivor) {
+  return ask_spare_question(
+      services, survivor.node, volume,
+      {{"question", "lost-brick"}, {"leaf", leaf_name(volume, lost)}, {"inspects_files", false}});
 }
 
 Json local_brick_states(Services& services, const Volume& volume) {
@@ -72,10 +70,13 @@ Json local_outages(const Services& services, const Volume& volume) {
 Outcome<Json> ask_heal_daemon(Services& services, const Volume& volume, const Fields& fields) {
   TRY(const std::string leaf, fields.text("leaf"));
   TRY(const bool inspects_files, fields.boolean("inspects_files"));
+  if (inspects_files)
+    return refuse(
+        "this node no longer compares bricks for a glusterd of an earlier release. Upgrade Ashlar "
+        "and restart glusterd on all nodes, or use 'gluster volume replace-brick'");
   const Result<Json> answer = services.self_heal.ask(
       volume.name, msg::xlator_op,
-      {{"action", "lost-brick"}, {"leaf", leaf}, {"inspects_files", inspects_files}},
-      inspects_files ? file_inspection_wait : spare_question_wait);
+      {{"action", "lost-brick"}, {"leaf", leaf}, {"inspects_files", false}}, spare_question_wait);
   if (!answer) return refuse(describe(answer.error()));
   return *answer;
 }
@@ -151,8 +152,8 @@ Outcome<DirectoryFacts> examine_directory(Services& services, const Volume& volu
 }
 
 Outcome<Void> confirm_loss(Services& services, const Volume& volume, const Brick& lost,
-                           const Brick& survivor, bool inspects_files) {
-  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor, inspects_files);
+                           const Brick& survivor) {
+  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor);
   if (!answer)
     return refuse(fmt::format("the self-heal daemon on {} cannot check the set: {}", survivor.host,
                               answer.error().text));
@@ -162,7 +163,7 @@ Outcome<Void> confirm_loss(Services& services, const Volume& volume, const Brick
 
 bool is_reached_by_heal(Services& services, const Volume& volume, const Brick& lost,
                         const Brick& survivor) {
-  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor, false);
+  const Outcome<Json> answer = ask_about_loss(services, volume, lost, survivor);
   return answer && !text_in(*answer, "obstacle").empty();
 }
 

@@ -28,7 +28,7 @@ Outcome<DirectoryFacts> examine_directory(Services& services, const Volume& volu
 
 /// Asks the self-heal daemon on the node of `survivor`; see glusterfsd/admin/lost_brick.h.
 Outcome<Void> confirm_loss(Services& services, const Volume& volume, const Brick& lost,
-                           const Brick& survivor, bool inspects_files);
+                           const Brick& survivor);
 
 /// Whether that daemon reports that it reaches `lost`. False if it does not answer.
 bool is_reached_by_heal(Services& services, const Volume& volume, const Brick& lost,

@@ -17,7 +17,6 @@
 #include "glusterd/commands/checks/failure_domains.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/spares/node_questions.h"
-#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -47,6 +46,8 @@ Outcome<Void> check_pool_is_ready(const Services& services, const Volume& volume
         volume.name));
   if (std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
     return refuse("a remove-brick task has not been committed or stopped");
+  if (const Outcome<Void> can_survey = check_pool_can_survey(services.cluster.state()); !can_survey)
+    return refuse(can_survey.error().text + ". Until then, use 'gluster volume replace-brick'");
   const std::size_t nodes = services.pool.others().size() + 1;
   if (nodes > 1 &&
       is_quorum(nodes / 2, nodes,
@@ -179,14 +180,10 @@ Outcome<Brick> plan_replacement(Services& services, const Volume& volume, const 
   TRY_VOID(check_pool_is_ready(services, volume));
   TRY_VOID(check_only_loss(services, volume, lost));
   TRY(Brick spare, choose_spare(services, volume, lost));
-  const std::vector<Brick> survivors = other_bricks_of_set(volume, lost);
-  // While a node is too old to read its bricks, a self-heal daemon compares the files instead.
-  const bool can_survey = pool_version(services.cluster.state()) >= heal_survey_version;
   const auto is_lost = [&](const Brick& brick) { return brick.id == lost.id; };
-  if (can_survey) TRY_VOID(check_may_give_up(services.bricks, volume, is_lost, Occasion::spare));
-  for (const Brick& survivor : survivors)
-    TRY_VOID(confirm_loss(services, volume, lost, survivor,
-                          !can_survey && &survivor == &survivors.back()));
+  TRY_VOID(check_may_give_up(services.bricks, volume, is_lost, Occasion::spare));
+  for (const Brick& survivor : other_bricks_of_set(volume, lost))
+    TRY_VOID(confirm_loss(services, volume, lost, survivor));
   return spare;
 }
 

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "glusterfsd/admin/lost_brick.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 namespace ashlar {
@@ -93,6 +94,23 @@ class HealOps : public testing::Test {
   SimLane lane_{1};
   std::unique_ptr<Graph> graph_;
 };
+
+TEST_F(HealOps, ABrickIsLostOnlyIfItIsUnreachableAndNoComparisonIsAskedFor) {
+  with_graph("cluster/replicate", [&] {
+    script_brick("v-client-0", {});
+    fake("v-client-1").on<Lookup>([](Call&, Lookup&) -> Result<Lookup::Reply> {
+      return fail(Errno::notconn, "leaf");
+    });
+    const auto ask = [&](const char* leaf, bool inspects_files) {
+      return check_lost_brick(*graph_, {{"leaf", leaf}, {"inspects_files", inspects_files}});
+    };
+    EXPECT_EQ(ask("v-client-0", false).value().at("is_replaceable"), false);
+    EXPECT_EQ(ask("v-client-1", false).value().at("is_replaceable"), true);
+    const Result<Json> refused = ask("v-client-1", true);
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code, Errno::opnotsupp);
+  });
+}
 
 TEST_F(HealOps, InfoNamesWhatHasToBeHealed) {
   with_graph("cluster/replicate", [&] {
