@@ -17,7 +17,7 @@ from lib.pairs import table
 
 
 def problems(text, path="xlators/features/x/x.cc", allowed=None):
-    return list(tidy.violations({path: text}, allowed or {}))
+    return list(tidy.violations({path: text}, allowed or {}, {}))
 
 
 def function(head, lines):
@@ -43,6 +43,32 @@ class Tidy(unittest.TestCase):
         self.assertIn("limit is 70", problems(function("int f()", 80) + function("int f(A)", 72), allowed=allowed)[0])
         self.assertIn("remove it", problems(function("int f()", 70), allowed=allowed)[0])
 
+    def test_counts_the_methods_of_a_class_but_not_its_data_or_nested_classes(self):
+        code = """template <class T>
+            class A final : public B<T> {
+             public:
+              A() : a_{1}, b_(f()), c_{g(2)}, d_(3) {}
+              bool operator==(const A&) const = default;
+              template <class U = int>
+              std::pair<int, U> f(int x = g()) const { return h(x); }
+              void f(std::function<void(int)> each);
+              struct Inner { void g(); };
+              enum class E { x };
+              std::function<int(int)> callback_;
+              int n_ = size(), m_{size()};
+            };"""
+        self.assertEqual(dict(tidy.classes(code)), {"A": 4, "Inner": 1})
+
+    def test_the_numbers_of_methods_of_large_classes_only_fall(self):
+        def check(count, allowed):
+            return "".join(tidy.check_classes({"a.h": "class A {" + "void f();" * count + "};"}, allowed))
+
+        self.assertEqual(check(100, {}) + check(110, {"a.h: A": 110}), "")
+        self.assertIn("the limit is 100", check(101, {}))
+        self.assertIn("the limit is 110", check(111, {"a.h: A": 110}))
+        self.assertIn("to 109", check(109, {"a.h: A": 110}))
+        self.assertIn("remove a.h: A", check(100, {"a.h: A": 110}))
+
     def test_finds_thread_locks_and_clocks(self):
         for line in ("std::mutex m;", "std::shared_mutex m;", "pthread_mutex_t m;", "std::thread t(f);",
                      "using Clock = std::chrono::steady_clock;"):
@@ -66,7 +92,7 @@ class Tidy(unittest.TestCase):
     def test_keeps_the_order_of_glusterds_folders(self):
         def found(path, header):
             files = {"glusterd/README.md": "| `low/` | x |\n| `high/` | x |\n", path: f'#include "glusterd/{header}"\n'}
-            return len(list(tidy.violations(files, {})))
+            return len(list(tidy.violations(files, {}, {})))
 
         self.assertEqual(found("glusterd/high/x.cc", "low/y.h"), 0)
         self.assertEqual(found("glusterd/low/x.cc", "high/y.h"), 1)

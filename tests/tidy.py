@@ -66,6 +66,18 @@ LONG_FUNCTIONS = {
     "rows": [129],
 }
 
+CLASS_METHODS_MAX = 100
+# Classes that predate the limit, by header and name, with their numbers of methods. Do not add one or raise a number.
+LARGE_CLASSES = {
+    "xlators/cluster/disperse/disperse.h: Disperse": 110,
+    "xlators/cluster/disperse/transaction/held_lock.h: HeldLock": 103,
+    "xlators/cluster/replicate/heal/healer.h: Healer": 125,
+    "xlators/cluster/replicate/replicate.h: Replicate": 117,
+    "xlators/features/locks/locks.h: Locks": 125,
+    "xlators/features/shard/shard.h: Shard": 108,
+    "xlators/storage/posix/posix.h: Posix": 158,
+}
+
 # A key that the page of extensions does not list is a hidden interface within one process. Do not raise the number.
 PROCESS_KEYS_MAX = 74
 EXTENSIONS_PAGE = "docs/internals/protocol-extensions.md"
@@ -144,6 +156,19 @@ def functions(code):
                 yield (names or ["lambda"])[0], line_number(code, found.start()), \
                     code.count("\n", found.start(), position) + 1
         declaration = position
+
+
+def classes(code):
+    """Yields (name, number of methods) for each class. Overloads count, but not the methods of a nested class."""
+    code = DIRECTIVE.sub(blank, code)
+    for head in re.finditer(r"(?<!enum )\b(?:class|struct) ([\w:]+)(?: final)?(?:\s+:[^;{}()]*)?\s*\{", code):
+        body = code[head.end():closing_brace(code, head.end() - 1)]
+        # Without template arguments, initializers and bodies, only a method's declaration has a parenthesis.
+        for group, mark in ((r"\{[^{}]*\}", ";"), (r"\([^()]*\)", "@"), (r"<[^<>;]*>", "")):
+            count = 1
+            while count:
+                body, count = re.subn(group, mark, body)
+        yield head.group(1), len(re.findall(r"(?:^|;)(?:[^;=@,]*operator[^;@]*|[^;=@,]*\w)@", body))
 
 
 def is_product(path):
@@ -234,6 +259,18 @@ def check_functions(codes, allowed):
             yield f"tests/tidy.py: LONG_FUNCTIONS lists a function {name} that is no longer too long; remove it"
 
 
+def check_classes(codes, allowed):
+    found = {f"{path}: {name}": count for path, code in codes.items() for name, count in classes(code)}
+    for place, count in found.items():
+        if count > (limit := allowed.get(place, CLASS_METHODS_MAX)):
+            yield f"{place} has {count} methods, and the limit is {limit}; give one of its jobs a class of its own"
+    for place, limit in allowed.items():
+        if found.get(place, 0) <= CLASS_METHODS_MAX:
+            yield f"tests/tidy.py: remove {place} from LARGE_CLASSES"
+        elif found[place] < limit:
+            yield f"tests/tidy.py: lower the limit of {place} in LARGE_CLASSES to {found[place]}"
+
+
 def check_words(path, text):
     """Finds retired words in the file's name and text, also as parts of snake_case and CamelCase names."""
     letters = WIRE_NAME.sub("", f"{path}\n{text}").lower()
@@ -269,7 +306,7 @@ def check_process_keys(files, limit):
         yield f"tests/tidy.py: lower PROCESS_KEYS_MAX to {count}"
 
 
-def violations(files, allowed_functions):
+def violations(files, allowed_functions, allowed_classes):
     sources = product_sources(files)
     codes = {path: code_of(text) for path, text in sources.items()}
     for path, text in sources.items():
@@ -278,6 +315,7 @@ def violations(files, allowed_functions):
         yield from check_xattr_calls(path, codes[path])
         yield from check_lines(path, text)
     yield from check_functions(codes, allowed_functions)
+    yield from check_classes(codes, allowed_classes)
     for path in filter(is_product, files):
         yield from check_words(path, files[path])
     yield from check_glusterd_folders(files)
@@ -295,7 +333,7 @@ def main():
         for name, overloads in found.items():
             print(f'    "{name}": {[length for length, _ in overloads]},')
         return 0
-    problems = [*violations(files, LONG_FUNCTIONS), *check_process_keys(files, PROCESS_KEYS_MAX)]
+    problems = [*violations(files, LONG_FUNCTIONS, LARGE_CLASSES), *check_process_keys(files, PROCESS_KEYS_MAX)]
     for problem in problems:
         print(problem)
     return 1 if problems else 0
