@@ -17,6 +17,7 @@
 
 #include "core/files.h"
 #include "core/single_user.h"
+#include "core/text_parts.h"
 
 namespace ashlar {
 namespace {
@@ -78,11 +79,7 @@ std::vector<std::string> visible_xattr_names(XattrForm form, std::vector<std::st
 
 std::vector<std::string> parse_xattr_list(XattrForm form, std::string_view list) {
   std::vector<std::string> stored;
-  while (!list.empty()) {
-    const std::size_t length = std::min(list.find('\0'), list.size());
-    stored.emplace_back(list.substr(0, length));
-    list.remove_prefix(std::min(length + 1, list.size()));
-  }
+  while (!list.empty()) stored.emplace_back(take_until(list, '\0'));
   return visible_xattr_names(form, std::move(stored));
 }
 

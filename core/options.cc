@@ -8,22 +8,14 @@
 #include <cstdlib>
 
 #include "core/units.h"
+#include "core/units_text.h"
 
 namespace ashlar {
-namespace {
-
-std::string lower(std::string_view text) {
-  std::string result(text);
-  std::ranges::transform(result, result.begin(), [](unsigned char c) { return std::tolower(c); });
-  return result;
-}
-
-}  // namespace
 
 namespace option_text {
 
 Result<bool> parse_bool(std::string_view text) {
-  const std::string word = lower(text);
+  const std::string word = units::lower_case(text);
   for (std::string_view yes : {"1", "on", "yes", "true", "enable"})
     if (word == yes) return true;
   for (std::string_view no : {"0", "off", "no", "false", "disable"})

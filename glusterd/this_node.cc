@@ -59,6 +59,18 @@ std::vector<std::string> addresses_of(const std::string& host) {
   return addresses;
 }
 
+std::string name_behind(const std::string& address) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(address.c_str(), nullptr, &hints, &found) != 0) return "";
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, ::freeaddrinfo);
+  char name[NI_MAXHOST];
+  const int failed =
+      ::getnameinfo(list->ai_addr, list->ai_addrlen, name, sizeof name, nullptr, 0, NI_NAMEREQD);
+  return failed == 0 ? name : "";
+}
+
 bool shares_an_address(const std::string& host, const std::vector<std::string>& names) {
   const std::vector<std::string> wanted = addresses_of(host);
   return std::ranges::any_of(names, [&](const std::string& name) {

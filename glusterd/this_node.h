@@ -9,6 +9,9 @@ namespace ashlar::glusterd {
 /// Resolves the name to numeric addresses. Blocks on the name service, so offload it.
 std::vector<std::string> addresses_of(const std::string& host);
 
+/// Returns the name of a numeric address, or an empty string. Blocks likewise.
+std::string name_behind(const std::string& address);
+
 /// Whether `host` resolves to an address of one of the names. Blocks likewise.
 bool shares_an_address(const std::string& host, const std::vector<std::string>& names);
 

@@ -3,18 +3,13 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <system_error>
 #include <vector>
 
+#include "core/text_parts.h"
+
 namespace ashlar::recycle {
 namespace {
-
-template <class Number>
-bool read_number(std::string_view text, Number& number, int base = 10) {
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number, base);
-  return error == std::errc() && end == text.end();
-}
 
 bool is_file_name(std::string_view name) {
   return !name.empty() && name != "." && name != ".." && !name.contains('/') &&
@@ -27,7 +22,7 @@ std::vector<std::string_view> record_fields(std::string_view bytes) {
   while (!bytes.empty()) {
     const std::size_t colon = bytes.find(':');
     std::size_t length = 0;
-    if (colon == std::string_view::npos || !read_number(bytes.substr(0, colon), length) ||
+    if (colon == std::string_view::npos || !parse_whole(bytes.substr(0, colon), length) ||
         length > bytes.size() - colon - 1)
       return {};
     fields.push_back(bytes.substr(colon + 1, length));
@@ -50,7 +45,7 @@ std::optional<Entry> Entry::parse(std::string_view text) {
   if (text.size() <= name_at || !is_file_name(text.substr(name_at))) return {};
   const std::optional<Gfid> parent = Gfid::parse(text.substr(parent_at, Gfid::text_length));
   std::uint64_t time_ns = 0;
-  if (!parent || !read_number(text.substr(time_at, 16), time_ns, 16) ||
+  if (!parent || !parse_whole(text.substr(time_at, 16), time_ns, 16) ||
       !std::string_view("fdln").contains(text[kind_at]))
     return {};
   return Entry{.time_ns = time_ns,
@@ -89,10 +84,10 @@ std::optional<Record> Record::decode(std::string_view bytes) {
   Record record;
   Iatt& stat = record.stat;
   const std::optional<Gfid> gfid = Gfid::parse(fields[1]);
-  if (!is_file_name(fields[0]) || !gfid || !read_number(fields[2], stat.mode) ||
-      !read_number(fields[3], stat.uid) || !read_number(fields[4], stat.gid) ||
-      !read_number(fields[5], stat.atime.sec) || !read_number(fields[6], stat.atime.nsec) ||
-      !read_number(fields[7], stat.mtime.sec) || !read_number(fields[8], stat.mtime.nsec))
+  if (!is_file_name(fields[0]) || !gfid || !parse_whole(fields[2], stat.mode) ||
+      !parse_whole(fields[3], stat.uid) || !parse_whole(fields[4], stat.gid) ||
+      !parse_whole(fields[5], stat.atime.sec) || !parse_whole(fields[6], stat.atime.nsec) ||
+      !parse_whole(fields[7], stat.mtime.sec) || !parse_whole(fields[8], stat.mtime.nsec))
     return {};
   record.name = fields[0];
   stat.gfid = *gfid;

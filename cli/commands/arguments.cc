@@ -7,8 +7,9 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <set>
+
+#include "core/text_parts.h"
 
 namespace ashlar::cli {
 namespace {
@@ -55,9 +56,7 @@ std::string squeeze_slashes(std::string_view path) {
 
 std::optional<std::int64_t> parse_count(std::string_view word, std::int64_t max) {
   std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
-  if (error != std::errc{} || end != word.data() + word.size() || value < 0 || value > max)
-    return std::nullopt;
+  if (!parse_whole(word, value) || value < 0 || value > max) return std::nullopt;
   return value;
 }
 
@@ -123,12 +122,7 @@ bool is_internet_address(std::string_view host) {
       inet_pton(AF_INET6, text.c_str(), &address) == 1)
     return true;
   if (host.empty() || host.size() > host_name_bytes_max) return false;
-  while (true) {
-    const std::size_t dot = host.find('.');
-    if (!is_host_label(host.substr(0, dot))) return false;
-    if (dot == std::string_view::npos) return true;
-    host.remove_prefix(dot + 1);
-  }
+  return std::ranges::all_of(split_at(host, '.'), is_host_label);
 }
 
 }  // namespace ashlar::cli

@@ -4,18 +4,16 @@
 #include <algorithm>
 #include <set>
 
+#include "core/text_parts.h"
+
 namespace ashlar::cli {
 namespace {
 
 /// The literal word at `depth` of a command; empty if the command has fewer words.
 std::string_view word_at(const Command& command, std::size_t depth) {
   std::string_view rest = command.words;
-  while (depth-- > 0) {
-    const std::size_t blank = rest.find(' ');
-    if (blank == std::string_view::npos) return {};
-    rest.remove_prefix(blank + 1);
-  }
-  return rest.substr(0, rest.find(' '));
+  while (depth-- > 0) take_until(rest, ' ');
+  return take_until(rest, ' ');
 }
 
 /// Commands that were added when scripts could already abbreviate others with the same first

@@ -17,12 +17,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-Outcome<Volume> volume_for_classes(const Services& services, const Fields& fields) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  return record->volume;
-}
-
 Outcome<Void> check_every_brick_is_up(Services& services, const Volume& volume) {
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("Volume {} is not started", volume.name));
@@ -169,7 +163,7 @@ Outcome<Json> change_classes(Services& services, const Volume& volume, const std
 }
 
 Outcome<Json> class_run_status(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_for_classes(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   services.rebalances.class_runs.refresh(volume.name);
   const std::optional<ClassRun> run = services.rebalances.class_runs.find(volume.name);
   if (!run)
@@ -181,7 +175,7 @@ Outcome<Json> class_run_status(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> volume_class(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_for_classes(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   TRY(const std::string verb, fields.text("action"));
   ClassRuns& runs = services.rebalances.class_runs;
   if (verb == "stop") {
@@ -261,7 +255,7 @@ Json classes_with_space(Services& services, const Volume& volume, Health::Age ag
 }
 
 Outcome<Json> list_classes(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_for_classes(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   TRY(const classes::Policy policy, or_refuse(classes::Policy::decode(volume.class_policy)));
   const ClassPaths paths(services, volume, policy);
   Json directories = Json::array(), rules = Json::array();

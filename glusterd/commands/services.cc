@@ -46,6 +46,16 @@ void Services::close() {
   reports.close();
 }
 
+Outcome<Volume> volume_named(const Services& services, const std::string& name) {
+  TRY(const VolumeRecord* record, services.cluster.state().get(name));
+  return record->volume;
+}
+
+Outcome<Volume> volume_of(const Services& services, const Fields& fields) {
+  TRY(const std::string name, fields.text("volname"));
+  return volume_named(services, name);
+}
+
 std::vector<Pool::Node> all_nodes(const Services& services) {
   std::vector<Pool::Node> nodes = services.pool.others();
   nodes.push_back(

@@ -75,6 +75,11 @@ struct Services {
   std::vector<std::unique_ptr<Feature>> features;
 };
 
+/// Returns a copy, because the state may change while the operation suspends.
+Outcome<Volume> volume_named(const Services& services, const std::string& name);
+/// The same for the volume in the field `volname`.
+Outcome<Volume> volume_of(const Services& services, const Fields& fields);
+
 /// The nodes of the pool, including this one.
 std::vector<Pool::Node> all_nodes(const Services& services);
 

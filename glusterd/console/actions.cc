@@ -33,8 +33,7 @@ Request action_request(std::string_view operation, Json args, std::string comman
 // missing disk into a brick. The checks of a plain start refuse such a directory.
 Outcome<Request> start_bricks_request(Services& services, const Json& body) {
   const std::string name = text_in(body, "volume");
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (volume.status != VolumeStatus::started)
     return refuse(
         fmt::format("volume {0} is stopped; start it with 'gluster volume start {0}'", name));
@@ -50,8 +49,7 @@ Outcome<Request> start_bricks_request(Services& services, const Json& body) {
 // The command fails while a brick is offline, but with GlusterFS's text, which names no cause.
 Outcome<Request> heal_request(Services& services, const Json& body) {
   const std::string name = text_in(body, "volume");
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (!has_redundant_sets(volume))
     return refuse(fmt::format("volume {} has no redundancy, so there is nothing to heal", name));
   std::vector<std::string> offline = parallel(volume.bricks, [&](const Brick& brick) {

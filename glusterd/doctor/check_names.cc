@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
 
 #include "glusterd/doctor/checks.h"
 
@@ -22,19 +21,6 @@ bool is_numeric(const std::string& host) {
   if (::getaddrinfo(host.c_str(), nullptr, &hints, &list) != 0) return false;
   ::freeaddrinfo(list);
   return true;
-}
-
-/// Returns the result of a reverse lookup, or an empty string. Blocks.
-std::string name_behind(const std::string& address) {
-  addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(address.c_str(), nullptr, &hints, &found) != 0) return "";
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, ::freeaddrinfo);
-  char name[NI_MAXHOST];
-  const int failed =
-      ::getnameinfo(list->ai_addr, list->ai_addrlen, name, sizeof name, nullptr, 0, NI_NAMEREQD);
-  return failed == 0 ? name : "";
 }
 
 /// Blocks.

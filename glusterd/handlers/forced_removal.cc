@@ -11,8 +11,7 @@
 namespace ashlar::glusterd {
 
 Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBricks& command) {
-  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, command.volume));
   const auto is_leaving = [&](const Brick& brick) {
     return std::ranges::count(command.bricks, brick_name(brick)) > 0;
   };

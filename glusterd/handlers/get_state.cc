@@ -11,6 +11,7 @@
 #include "glusterd/snapshots/snapshot_daemon.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
+#include "volfiles/graph_builder.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -43,18 +44,6 @@ std::string_view status_text(VolumeStatus status) {
       return "Started";
     case VolumeStatus::stopped:
       return "Stopped";
-  }
-  return "";
-}
-
-std::string_view transport_text(VolumeTransport transport) {
-  switch (transport) {
-    case VolumeTransport::tcp:
-      return "tcp";
-    case VolumeTransport::rdma:
-      return "rdma";
-    case VolumeTransport::tcp_rdma:
-      return "tcp,rdma";
   }
   return "";
 }

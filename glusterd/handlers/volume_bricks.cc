@@ -400,8 +400,7 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
   TRY(command.source, fields.text("source"));
   TRY(const std::string target, fields.text("target"));
   TRY(const std::string action, fields.text("action"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, command.volume));
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("volume: {} is not started", volume.name));
   TRY_VOID(check_not_thin_arbiter(services.cluster.state(), command));

@@ -15,13 +15,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-/// Returns a copy, because the state may change while the operation suspends.
-Outcome<Volume> volume_of(const Services& services, const Fields& fields) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  return record->volume;
-}
-
 Outcome<Void> check_all(const std::vector<Result<Json>>& answers) {
   for (const Result<Json>& answer : answers)
     if (!answer) return refuse(answer.error());

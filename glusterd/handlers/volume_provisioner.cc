@@ -17,8 +17,7 @@ using Json = nlohmann::json;
 /// Asks the bricks whether the path names a directory. Suspends.
 Outcome<Void> check_provisioned_directory(Services& services, const std::string& name,
                                           const std::string& path) {
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("volume {} is not started; start it first", name));
   TRY(auto gfids, services.feature<Quotas>().resolve(volume, {path}));

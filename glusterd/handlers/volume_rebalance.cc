@@ -65,8 +65,7 @@ Outcome<Json> rebalance(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const std::string action, fields.text("action"));
   TRY(const bool force, fields.boolean("force"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (action == "start")
     return start_rebalance(services, volume,
                            force ? RebalanceCommand::start_force : RebalanceCommand::start);
@@ -325,8 +324,7 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
   TRY(command.bricks, fields.texts("bricks"));
   TRY(command.replica, count_of(fields, "replica_count"));
   TRY(const std::string action, fields.text("action"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(command.volume));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, command.volume));
   if (!volume.thin_arbiters.empty() &&
       std::ranges::count(command.bricks, brick_name(volume.thin_arbiters.front())) > 0)
     return remove_thin_arbiter(services, volume, command, action);

@@ -5,7 +5,6 @@
 // learner; the pool then commits the membership change, and the leader sends the configuration. If
 // anything fails in between, each node that was standalone returns to what it had before.
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 
@@ -38,19 +37,6 @@ constexpr Nanos arrival_wait = seconds(30);
 // A node that agreed to join becomes standalone again if no configuration arrives in this time.
 constexpr Nanos join_wait = seconds(60);
 constexpr int in_another_pool = 3;
-
-/// The name that the address resolves to, or the address. Blocks.
-std::string name_of_address(const std::string& address) {
-  addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST;
-  addrinfo* list = nullptr;
-  if (::getaddrinfo(address.c_str(), nullptr, &hints, &list) != 0) return address;
-  std::string name(NI_MAXHOST, '\0');
-  const int failed = ::getnameinfo(list->ai_addr, list->ai_addrlen, name.data(),
-                                   static_cast<socklen_t>(name.size()), nullptr, 0, NI_NAMEREQD);
-  ::freeaddrinfo(list);
-  return failed == 0 ? name.substr(0, name.find('\0')) : address;
-}
 
 Json ids_of_volumes(const ClusterState& state) {
   Json ids = Json::object();
@@ -347,7 +333,10 @@ Outcome<std::string> Pool::name_of_prober(const Json& args, const TlsTransport& 
   std::vector<std::string> names;
   for (const Json& name : list_in(args, "hostnames"))
     if (name.is_string()) names.push_back(name.get<std::string>());
-  if (names.empty()) names = {offload([&] { return name_of_address(address); }), address};
+  if (names.empty()) {
+    const std::string name = offload([&] { return name_behind(address); });
+    names = {name.empty() ? address : name, address};
+  }
   const auto port = static_cast<std::uint16_t>(number_in(args, "port"));
   if (port == 0) return names.front();  // the prober runs an earlier release
   names.erase(std::ranges::unique(names).begin(), names.end());

@@ -74,8 +74,7 @@ Outcome<Void> check_top_bounds(const Fields& fields) {
 Outcome<Json> top(Services& services, const Fields& fields) {
   TRY_VOID(check_top_bounds(fields));
   TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("Volume {} is not started.", name));
   TRY_VOID(check_nfs(fields));

@@ -90,8 +90,7 @@ nlohmann::json qos_usage(const nlohmann::json& before, const nlohmann::json& aft
 /// Measures for a second. Suspends.
 Outcome<nlohmann::json> qos_status(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("Volume {} is not started.", name));
   const auto sample = [&] {

@@ -59,8 +59,7 @@ Outcome<Json> enable_s3(Services& services, const Fields& fields) {
     return refuse(fmt::format("the console uses port {}; choose another port", wanted));
   TRY_VOID(services.cluster.commit(
       SwitchS3{.volume = name, .is_on = true, .port = static_cast<std::uint16_t>(port)}));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   return Json{{"note", await_s3_gateway(services, volume)}};
 }
 
@@ -167,8 +166,7 @@ Outcome<Json> report_s3_gateway(Services& services, const Fields& fields) {
 
 Outcome<Json> s3_status(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   const S3Gateway gateway = services.cluster.state().settings.s3_gateway_of(name);
   std::vector<Pool::Node> nodes;
   if (gateway.is_enabled()) nodes = all_nodes(services);

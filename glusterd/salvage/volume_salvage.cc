@@ -26,8 +26,7 @@ struct SalvageAnswers {
 Outcome<SalvageAnswers> ask_about_salvage(Services& services, const Fields& fields,
                                           const salvage::Request& request) {
   TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;  // the state may change while the bricks answer
+  TRY(const Volume volume, volume_named(services, name));
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("volume {} is not started; start it first", name));
   const Json question = {{"action", "salvage"},

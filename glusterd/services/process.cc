@@ -15,6 +15,7 @@
 #include <charconv>
 
 #include "core/files.h"
+#include "core/text_parts.h"
 #include "glusterd/store/file_ops.h"
 
 extern char** environ;
@@ -142,11 +143,7 @@ std::vector<std::string> process_arguments(pid_t pid) {
   std::vector<std::string> words;
   const Result<std::string> text = read_file(fmt::format("/proc/{}/cmdline", pid));
   if (!text) return words;
-  for (std::size_t begin = 0; begin < text->size();) {
-    const std::size_t end = std::min(text->find('\0', begin), text->size());
-    words.push_back(text->substr(begin, end - begin));
-    begin = end + 1;
-  }
+  for (std::string_view rest = *text; !rest.empty();) words.emplace_back(take_until(rest, '\0'));
   return words;
 }
 

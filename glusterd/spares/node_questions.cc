@@ -104,8 +104,7 @@ Outcome<Json> answer_spare_question(Services& services, const Fields& fields) {
   TRY(const std::string question, fields.text("question"));
   // A node that has just joined the pool may not know the volume yet.
   if (question == "directory") return examine_directory(services, fields, nullptr);
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  const Volume volume = record->volume;
+  TRY(const Volume volume, volume_named(services, name));
   if (question == "bricks") return local_brick_states(services, volume);
   if (question == "outages") return local_outages(services, volume);
   if (question == "lost-brick") return ask_heal_daemon(services, volume, fields);

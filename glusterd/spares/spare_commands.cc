@@ -17,14 +17,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-Outcome<Volume> volume_with_spares(const Services& services, const Fields& fields) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const VolumeRecord* record, services.cluster.state().get(name));
-  return record->volume;
-}
-
 Outcome<Json> add_spare(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_with_spares(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   TRY_VOID(check_may_use_spares(volume));
   TRY(const bool force, fields.boolean("force"));
   TRY(const std::string name, fields.text("brick"));
@@ -52,7 +46,7 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> remove_spare(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_with_spares(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   TRY(const std::string name, fields.text("brick"));
   TRY(const Brick spare, find_spare(services.cluster.state(), volume.name, name));
   TRY_VOID(services.cluster.commit(RemoveSpare{.volume = volume.name, .brick = name}));
@@ -64,7 +58,7 @@ Outcome<Json> remove_spare(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> list_spares(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_with_spares(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   Json data = {{"spare_after_s", spare_after(volume).count()},
                {"spares", Json::array()},
                {"outages", Json::array()}};
@@ -82,7 +76,7 @@ Outcome<Json> list_spares(Services& services, const Fields& fields) {
 
 // The leader has checked the files of the set. That can take long, so the bricks are checked again.
 Outcome<Json> use_spare(Services& services, const Fields& fields) {
-  TRY(const Volume volume, volume_with_spares(services, fields));
+  TRY(const Volume volume, volume_of(services, fields));
   TRY(const std::string target, fields.text("target"));
   TRY(const std::int64_t version, fields.number("version"));
   TRY(const std::int64_t catch_ups, fields.number("catch_ups"));

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "core/text_parts.h"
+
 namespace ashlar::glusterd {
 namespace {
 
@@ -16,11 +18,7 @@ constexpr std::size_t block_bytes = 1024;
 // The checksum is over sorted lines, so that the order of options does not matter.
 std::string sorted_lines(std::string_view text) {
   std::vector<std::string_view> lines;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    lines.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+  while (!text.empty()) lines.push_back(take_until(text, '\n'));
   std::ranges::sort(lines);
   std::string sorted;
   for (const std::string_view line : lines) sorted.append(line).append("\n");

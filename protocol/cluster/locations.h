@@ -3,7 +3,6 @@
 // answers for the blocks of a sharded file. No brick sees it.
 #pragma once
 
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -13,6 +12,7 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
+#include "core/text_parts.h"
 
 namespace ashlar::locations {
 
@@ -32,22 +32,12 @@ inline std::string question_from(std::uint64_t offset) {
   return std::string(xattr) + '.' + std::to_string(offset);
 }
 
-/// Removes a decimal number from the start of `text`.
-inline std::optional<std::uint64_t> take_number(std::string_view& text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) return std::nullopt;
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return number;
-}
-
 /// The offset in a name for which is_question() holds.
 /// errors  inval: it is not a decimal number
 inline Result<std::uint64_t> offset_in(std::string_view name, std::string_view origin) {
   if (name == xattr) return 0;
   name.remove_prefix(xattr.size() + 1);
-  const std::optional<std::uint64_t> offset = take_number(name);
-  if (offset && name.empty()) return *offset;
+  if (std::uint64_t offset = 0; parse_whole(name, offset)) return offset;
   return fail(Errno::inval, origin,
               "the offset after glusterfs.locations must be a decimal number");
 }
@@ -61,9 +51,7 @@ struct Line {
 inline std::optional<Line> take_line(std::string_view& text) {
   Line line;
   for (std::uint64_t* field : {&line.offset, &line.bytes}) {
-    const std::optional<std::uint64_t> number = take_number(text);
-    if (!number || !text.starts_with(' ')) return std::nullopt;
-    *field = *number;
+    if (!take_number(text, *field) || !text.starts_with(' ')) return std::nullopt;
     text.remove_prefix(1);
   }
   const std::size_t end = text.find('\n');

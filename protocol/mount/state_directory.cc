@@ -8,6 +8,7 @@
 #include <climits>
 
 #include "core/files.h"
+#include "core/text_parts.h"
 
 namespace ashlar::mount_control {
 namespace {
@@ -18,21 +19,14 @@ bool is_number(std::string_view text) {
 
 /// Returns the rest of the first line that begins with `prefix`, or nothing if there is none.
 std::string_view line_after(std::string_view text, std::string_view prefix) {
-  while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find('\n'));
+  for (const std::string_view line : split_at(text, '\n'))
     if (line.starts_with(prefix)) return line.substr(prefix.size());
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-  }
   return {};
 }
 
 std::string_view field_of(std::string_view line, unsigned index) {
-  for (; index > 0; --index) {
-    const std::size_t space = line.find(' ');
-    if (space == std::string_view::npos) return {};
-    line.remove_prefix(space + 1);
-  }
-  return line.substr(0, line.find(' '));
+  for (; index > 0; --index) take_until(line, ' ');
+  return take_until(line, ' ');
 }
 
 /// Writes a path as mountinfo does.

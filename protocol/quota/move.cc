@@ -2,22 +2,15 @@
 #include "protocol/quota/move.h"
 
 #include <algorithm>
-#include <ranges>
 #include <vector>
 
+#include "core/text_parts.h"
 #include "protocol/quota/client_keys.h"
 
 namespace ashlar::quota {
 namespace {
 
 constexpr char between_tables = ';';
-
-std::vector<std::string_view> split_at(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  for (const auto part : std::views::split(text, separator))
-    parts.emplace_back(part.begin(), part.end());
-  return parts;
-}
 
 Result<MoveReport> decode_move_report(std::string_view text) {
   const std::vector<std::string_view> parts = split_at(text, between_tables);

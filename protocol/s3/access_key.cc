@@ -9,6 +9,8 @@
 #include <optional>
 #include <set>
 
+#include "core/text_parts.h"
+
 namespace ashlar::s3 {
 namespace {
 
@@ -26,24 +28,6 @@ bool is_word(std::string_view text, std::string_view others) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
     return is_letter_or_digit(c) || others.contains(c);
   });
-}
-
-/// An empty text has no fields.
-std::vector<std::string_view> fields_of(std::string_view text, char separator) {
-  std::vector<std::string_view> fields;
-  for (std::size_t start = 0; !text.empty() && start <= text.size();) {
-    const std::size_t end = std::min(text.find(separator, start), text.size());
-    fields.push_back(text.substr(start, end - start));
-    start = end + 1;
-  }
-  return fields;
-}
-
-std::optional<std::uint32_t> parse_id(std::string_view text) {
-  std::uint32_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return id;
 }
 
 bool is_printable(std::string_view text) {
@@ -76,23 +60,24 @@ std::optional<std::string> parse_secret(std::string_view text) {
 }
 
 std::optional<AccessKey> parse_key(std::string_view text) {
-  const std::vector<std::string_view> fields = fields_of(text, ':');
+  const std::vector<std::string_view> fields = split_at(text, ':');
   if (fields.size() != 7 || !is_key_name(fields[0]) || !is_word(fields[1], id_signs))
     return std::nullopt;
   std::optional<std::string> secret = parse_secret(fields[2]);
-  const std::optional<std::uint32_t> uid = parse_id(fields[3]), gid = parse_id(fields[4]);
-  if (!secret || !uid || !gid) return std::nullopt;
+  std::uint32_t uid = 0, gid = 0;
+  if (!secret || !parse_whole(fields[3], uid) || !parse_whole(fields[4], gid)) return std::nullopt;
   AccessKey key{.name = std::string(fields[0]),
                 .id = std::string(fields[1]),
                 .secret = *std::move(secret),
-                .uid = *uid,
-                .gid = *gid};
-  for (const std::string_view field : fields_of(fields[5], '+')) {
-    const std::optional<std::uint32_t> group = parse_id(field);
-    if (!group || key.groups.size() == AccessKey::groups_max) return std::nullopt;
-    key.groups.push_back(*group);
+                .uid = uid,
+                .gid = gid};
+  for (const std::string_view field : split_at(fields[5], '+')) {
+    std::uint32_t group = 0;
+    if (!parse_whole(field, group) || key.groups.size() == AccessKey::groups_max)
+      return std::nullopt;
+    key.groups.push_back(group);
   }
-  for (const std::string_view flag : fields_of(fields[6], '+')) {
+  for (const std::string_view flag : split_at(fields[6], '+')) {
     if (flag != create_buckets_flag && flag != read_only_flag) return std::nullopt;
     (flag == read_only_flag ? key.is_read_only : key.may_create_buckets) = true;
   }
@@ -134,7 +119,7 @@ std::string format_access_keys(std::span<const AccessKey> keys) {
 Result<std::vector<AccessKey>> parse_access_keys(std::string_view text) {
   std::vector<AccessKey> keys;
   std::set<std::string> names, ids;
-  for (const std::string_view field : fields_of(text, ',')) {
+  for (const std::string_view field : split_at(text, ',')) {
     std::optional<AccessKey> key = parse_key(field);
     if (!key) {
       return fail(Errno::inval, "s3",

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/libgfapi/request/request.h"
+#include "core/text_parts.h"
 #include "protocol/fops/gone.h"
 
 namespace ashlar::gfapi {
@@ -67,12 +68,7 @@ class Request::Walk {
   }
 
   void append(std::string_view path) {
-    std::vector<std::string> names;
-    while (!path.empty()) {
-      const std::size_t end = std::min(path.find('/'), path.size());
-      if (end > 0) names.emplace_back(path.substr(0, end));
-      path.remove_prefix(std::min(end + 1, path.size()));
-    }
+    std::vector<std::string> names = nonempty_parts<std::string>(path, '/');
     rest_.insert(rest_.end(), std::move_iterator(names.rbegin()), std::move_iterator(names.rend()));
   }
 

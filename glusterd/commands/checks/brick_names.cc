@@ -2,10 +2,10 @@
 #include "glusterd/commands/checks/brick_names.h"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <string>
 
+#include "core/units_text.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {
@@ -14,8 +14,8 @@ namespace {
 class BrickSpellings {
  public:
   void add(const Brick& brick) {
-    hosts_.try_emplace(folded(brick.host), brick.host);
-    bricks_.try_emplace(folded(brick.host) + ":" + brick.path, brick_name(brick));
+    hosts_.try_emplace(units::lower_case(brick.host), brick.host);
+    bricks_.try_emplace(units::lower_case(brick.host) + ":" + brick.path, brick_name(brick));
   }
 
   void respell(nlohmann::json& word) {
@@ -26,17 +26,13 @@ class BrickSpellings {
     const std::string host = text.substr(0, colon);
     std::string rest = text.substr(colon);
     while (rest.size() > 2 && rest.ends_with('/')) rest.pop_back();
-    const auto known = bricks_.find(folded(host) + rest);
-    word = known != bricks_.end() ? known->second
-                                  : hosts_.try_emplace(folded(host), host).first->second + rest;
+    const auto known = bricks_.find(units::lower_case(host) + rest);
+    word = known != bricks_.end()
+               ? known->second
+               : hosts_.try_emplace(units::lower_case(host), host).first->second + rest;
   }
 
  private:
-  static std::string folded(std::string host) {
-    std::ranges::transform(host, host.begin(), [](unsigned char c) { return std::tolower(c); });
-    return host;
-  }
-
   std::map<std::string, std::string> hosts_, bricks_;  // by the name with the host in lower case
 };
 

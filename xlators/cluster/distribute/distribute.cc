@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/graph.h"
+#include "core/text_parts.h"
 #include "protocol/classes/keys.h"
 #include "protocol/cluster/rebalance_progress.h"
 #include "protocol/cluster/retired_source.h"
@@ -13,17 +14,6 @@
 
 namespace ashlar::distribute {
 namespace {
-
-/// Names in a list separated by commas.
-std::vector<std::string> split(std::string_view list) {
-  std::vector<std::string> names;
-  while (!list.empty()) {
-    const std::size_t comma = std::min(list.find(','), list.size());
-    if (comma > 0) names.emplace_back(list.substr(0, comma));
-    list.remove_prefix(std::min(comma + 1, list.size()));
-  }
-  return names;
-}
 
 /// The number of bricks that the subvolume can lose without losing data. An arbiter has no data,
 /// and all children of a stripe are alike.
@@ -65,7 +55,7 @@ Result<Void> Distribute::apply_options() {
     return detail::bad_option(
         name(), "directory-layout-spread", std::to_string(context_.options.spread),
         fmt::format("at most the number of subvolumes, {}", children().size()));
-  std::vector<std::string> classes = split(context_.options.classes);
+  std::vector<std::string> classes = nonempty_parts<std::string>(context_.options.classes, ',');
   if (classes.empty()) classes.assign(children().size(), std::string(StorageClasses::default_name));
   if (classes.size() != children().size())
     return detail::bad_option(name(), "ashlar.classes", context_.options.classes,
@@ -73,9 +63,9 @@ Result<Void> Distribute::apply_options() {
   std::vector<std::size_t> redundancies;
   for (const Xlator* child : children()) redundancies.push_back(failures_survived_by(*child));
   parts_.placement.set_classes(StorageClasses(std::move(classes), std::move(redundancies)));
-  const std::vector<std::string> staying = split(context_.options.staying_bricks);
+  const auto staying = nonempty_parts(context_.options.staying_bricks, ',');
   context_.is_decommissioned.assign(children().size(), false);
-  for (const std::string& leaving : split(context_.options.decommissioned_bricks)) {
+  for (const auto leaving : nonempty_parts(context_.options.decommissioned_bricks, ',')) {
     const auto child = child_named(*this, leaving);
     if (!child)
       return detail::bad_option(name(), "decommissioned-bricks",

@@ -1,6 +1,7 @@
 // Configures a replica set: the names of its changelog xattrs, its arbiter and its quorum.
 #include "xlators/cluster/replicate/group.h"
 
+#include "core/text_parts.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
@@ -8,16 +9,6 @@ namespace ashlar::replicate {
 namespace {
 
 constexpr std::string_view counter_prefix = "trusted.afr.";
-
-std::vector<std::string> split(std::string_view text, char separator) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find(separator), text.size());
-    parts.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return parts;
-}
 
 /// ENODATA is how a medium error reaches a reader that uses O_DIRECT.
 Result<Read::Reply> with_medium_error(Result<Read::Reply> reply) {
@@ -32,7 +23,9 @@ Group::Group(Xlator& self, const std::vector<Xlator*>& xlators)
 
 Result<Void> Group::configure(const Options& options, Xlator* link) {
   TRY(const Quorum quorum, Quorum::make(options.quorum_type, options.quorum_count, size()));
-  std::vector<std::string> ids = split(options.pending_xattr, ',');
+  std::vector<std::string> ids;
+  for (std::string_view rest = options.pending_xattr; !rest.empty();)
+    ids.emplace_back(take_until(rest, ','));
   if (ids.empty())
     for (const std::size_t child : all()) ids.push_back((*this)[child].xlator->name());
   std::string id_file;

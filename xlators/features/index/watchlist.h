@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "core/text_parts.h"
+
 namespace ashlar {
 
 /// A comma-separated list of prefixes of the xattrs whose counters show that an object needs heal.
@@ -13,11 +15,7 @@ class Watchlist {
  public:
   Watchlist() = default;
   explicit Watchlist(std::string_view list) {
-    while (!list.empty()) {
-      const std::size_t comma = std::min(list.find(','), list.size());
-      add(list.substr(0, comma));
-      list.remove_prefix(std::min(comma + 1, list.size()));
-    }
+    while (!list.empty()) add(take_until(list, ','));
   }
   bool empty() const { return prefixes_.empty(); }
   bool includes(std::string_view key) const {

@@ -1,8 +1,9 @@
 // features/locks: clears locks for `gluster volume clear-locks`, and interrupts waiting requests.
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "core/text_parts.h"
+#include "core/units_text.h"
 #include "protocol/lock_keys.h"
 #include "xlators/features/locks/clear_command.h"
 #include "xlators/features/locks/locks.h"
@@ -10,25 +11,12 @@
 namespace ashlar::locks {
 namespace {
 
+using units::take;
+
 constexpr std::string_view clear_prefix = "glusterfs.clrlk";
 constexpr std::string_view interrupt_prefix = "glusterfs.intrlk";
 constexpr std::array kind_names = {std::string_view("inode"), std::string_view("entry"),
                                    std::string_view("posix")};
-
-/// Removes the prefix `text` from `from`. Returns false if it is not there.
-bool take(std::string_view& from, std::string_view text) {
-  if (!from.starts_with(text)) return false;
-  from.remove_prefix(text.size());
-  return true;
-}
-
-template <class N>
-bool take_number(std::string_view& from, N& number) {
-  const auto [end, error] = std::from_chars(from.data(), from.data() + from.size(), number);
-  if (error != std::errc()) return false;
-  from.remove_prefix(static_cast<std::size_t>(end - from.data()));
-  return true;
-}
 
 std::optional<ByteRange> parse_range(std::string_view text) {
   std::int16_t whence = 0;

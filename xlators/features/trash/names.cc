@@ -8,6 +8,8 @@
 #include <ctime>
 #include <ranges>
 
+#include "core/text_parts.h"
+
 namespace ashlar::trash {
 
 std::string kept_name(std::string_view name, FileTime when, unsigned attempt) {
@@ -25,15 +27,9 @@ Gfid gfid_of(std::string_view path) {
   return Gfid::from_random(XXH64(path.data(), path.size(), 0), XXH64(path.data(), path.size(), 1));
 }
 
-std::vector<std::string_view> components(std::string_view path) {
-  std::vector<std::string_view> found;
-  for (const auto part : std::views::split(path, '/'))
-    if (!part.empty()) found.emplace_back(part.begin(), part.end());
-  return found;
-}
-
 bool is_within(std::string_view path, std::string_view folder) {
-  const std::vector<std::string_view> parts = components(path), prefix = components(folder);
+  const std::vector<std::string_view> parts = nonempty_parts(path, '/'),
+                                      prefix = nonempty_parts(folder, '/');
   return !prefix.empty() && std::ranges::mismatch(parts, prefix).in2 == prefix.end();
 }
 

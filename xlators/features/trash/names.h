@@ -3,7 +3,6 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "core/gfid.h"
 #include "core/iatt.h"
@@ -18,9 +17,6 @@ std::string kept_name(std::string_view name, FileTime when, unsigned attempt);
 /// Returns the gfid of a directory or copy that a brick creates in the trash. A path has the same
 /// gfid on every brick.
 Gfid gfid_of(std::string_view path);
-
-/// The parts of "/a/b/c".
-std::vector<std::string_view> components(std::string_view path);
 
 /// True if `path` is `folder` or lies below it. The leading slash is optional.
 bool is_within(std::string_view path, std::string_view folder);

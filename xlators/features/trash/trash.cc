@@ -8,6 +8,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "core/text_parts.h"
 #include "names.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/entry_keys.h"
@@ -135,7 +136,7 @@ Result<Trash::Place> Trash::trash_directory_for(Call& own, std::string_view path
   InodePtr original = inodes().root(), place = inodes().intern(trash::folder_gfid, S_IFDIR);
   std::string seed;
   bool is_exposed = false;
-  for (const std::string_view name : trash::components(path)) {
+  for (const std::string_view name : nonempty_parts(path, '/')) {
     seed.append("/").append(name);
     Lookup look{.loc = Loc::of(original, name)};
     look.xdata.set_int(keys::acl_access, 0);
@@ -275,7 +276,7 @@ Result<std::optional<Loc>> Trash::name_in_trash(Call& own, const InodePtr& file)
   if (!path) return std::unexpected(path.error());
   if (!trash::is_within(*path, options_.folder.text)) return std::nullopt;
   Loc loc = Loc::of(inodes().root());
-  for (const std::string_view name : trash::components(*path)) {
+  for (const std::string_view name : nonempty_parts(*path, '/')) {
     Lookup look{.loc = Loc::of(loc.inode, name)};
     TRY(const auto entry, unless_gone(next(own, look)));
     if (!entry) return std::nullopt;

@@ -7,18 +7,9 @@
 #include <cstdint>
 
 #include "core/options.h"
+#include "core/text_parts.h"
 
 namespace ashlar::delegation {
-namespace {
-
-/// Returns the text before the first `separator`, and removes both from `text`.
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view word = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(word.size() + 1, text.size()));
-  return word;
-}
-
-}  // namespace
 
 Result<BrickSets> BrickSets::parse(std::string_view option,
                                    std::span<const std::string_view> bricks) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/lane.h"
+#include "core/text_parts.h"
 
 namespace ashlar::server {
 namespace {
@@ -98,11 +99,7 @@ bool same_secret(std::string_view a, std::string_view b) {
 
 std::string normal_path(std::string_view path) {
   std::string normal;
-  while (!path.empty()) {
-    const std::string_view name = path.substr(0, path.find('/'));
-    if (!name.empty()) normal.append("/").append(name);
-    path.remove_prefix(std::min(name.size() + 1, path.size()));
-  }
+  for (const std::string_view name : nonempty_parts(path, '/')) normal.append("/").append(name);
   return normal.empty() ? "/" : normal;
 }
 

@@ -3,19 +3,14 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <vector>
+
+#include "core/text_parts.h"
 
 namespace ashlar::distribute {
 namespace {
 
 constexpr std::string_view checkpoint_format = "rebalance checkpoint 1";
-
-template <class Number>
-bool parse_checkpoint_number(std::string_view text, Number& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && end == text.data() + text.size();
-}
 
 }  // namespace
 
@@ -46,8 +41,7 @@ std::optional<Checkpoint> Checkpoint::decode(std::string_view text) {
   while (!text.empty()) {
     const std::size_t colon = text.find(':');
     std::size_t length = 0;
-    if (colon == std::string_view::npos ||
-        !parse_checkpoint_number(text.substr(0, colon), length) ||
+    if (colon == std::string_view::npos || !parse_whole(text.substr(0, colon), length) ||
         length >= text.size() - colon - 1)
       return std::nullopt;
     fields.emplace_back(text.substr(colon + 1, length));
@@ -59,11 +53,9 @@ std::optional<Checkpoint> Checkpoint::decode(std::string_view text) {
                     .next = fields[3],
                     .further = {fields.begin() + fixed_fields, fields.end()},
                     .remaining = remaining_files::decode(fields[4])};
-  if (!parse_checkpoint_number(fields[5], stored.commit_hash) ||
-      !parse_checkpoint_number(fields[6], stored.scanned) ||
-      !parse_checkpoint_number(fields[7], stored.failures) ||
-      !parse_checkpoint_number(fields[8], stored.skipped) ||
-      !parse_checkpoint_number(fields[9], stored.found_on_decommissioned))
+  if (!parse_whole(fields[5], stored.commit_hash) || !parse_whole(fields[6], stored.scanned) ||
+      !parse_whole(fields[7], stored.failures) || !parse_whole(fields[8], stored.skipped) ||
+      !parse_whole(fields[9], stored.found_on_decommissioned))
     return std::nullopt;
   return stored;
 }

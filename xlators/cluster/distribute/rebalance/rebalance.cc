@@ -13,6 +13,7 @@
 
 #include "core/name_text.h"
 #include "core/reached.h"
+#include "core/text_parts.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/names/trash_directory.h"
 #include "protocol/rebalance_keys.h"
@@ -29,16 +30,6 @@
 
 namespace ashlar::distribute {
 namespace {
-
-std::vector<std::string> words_of(std::string_view text) {
-  std::vector<std::string> words;
-  while (!text.empty()) {
-    const std::size_t blank = std::min(text.find(' '), text.size());
-    if (blank > 0) words.emplace_back(text.substr(0, blank));
-    text.remove_prefix(std::min(blank + 1, text.size()));
-  }
-  return words;
-}
 
 SkipReason reason_for(const Error& error) {
   if (error == Errno::nospc) return SkipReason::no_room;
@@ -148,7 +139,7 @@ Result<std::vector<std::string>> Rebalance::ask_bricks(Child child, std::string_
   Call call = call_;
   Getxattr ask{.loc = Loc::of(inodes().root()), .name_ = std::string(question)};
   const Result<Getxattr::Reply> reply = at(child, call, ask);
-  if (reply) return words_of(reply->dict.get_text(question).value_or(std::string_view()));
+  if (reply) return nonempty_parts<std::string>(reply->dict.get_text(question).value_or(""), ' ');
   if (reply.error() == Errno::nodata || reply.error() == Errno::opnotsupp)
     return std::vector<std::string>{};
   return std::unexpected(reply.error());

@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "core/name_text.h"
+#include "core/units_text.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -114,12 +115,7 @@ std::optional<std::int64_t> parse_signed(std::string_view text) {
   return static_cast<std::int64_t>(*magnitude) * (is_negative ? -1 : 1);
 }
 
-std::string lowercase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return lower;
-}
+std::string lowercase(std::string_view text) { return units::lower_case(text); }
 
 std::string_view trim(std::string_view text) {
   const std::size_t first = text.find_first_not_of(" \t");

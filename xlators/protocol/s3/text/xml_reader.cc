@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "core/lane.h"
+#include "core/units_text.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -103,13 +104,6 @@ bool has_too_many_attributes(std::string_view document) {
   return false;
 }
 
-std::string_view without_white_space(std::string_view text) {
-  constexpr std::string_view white = " \t\r\n";
-  const std::size_t first = text.find_first_not_of(white);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(white) + 1 - first);
-}
-
 }  // namespace
 
 const XmlElement* XmlElement::child(std::string_view child_name) const {
@@ -127,13 +121,13 @@ std::optional<std::string_view> XmlElement::text_of(std::string_view child_name)
 std::optional<std::string_view> XmlElement::word_of(std::string_view child_name) const {
   const std::optional<std::string_view> found = text_of(child_name);
   if (!found) return {};
-  return without_white_space(*found);
+  return units::trimmed(*found);
 }
 
 Result<Void> XmlElement::check_children(std::initializer_list<std::string_view> values,
                                         std::initializer_list<std::string_view> groups,
                                         std::initializer_list<std::string_view> lists) const {
-  if (!without_white_space(text).empty())
+  if (!units::trimmed(text).empty())
     return refuse(codes::malformed_xml, fmt::format("{} must contain elements, not text.", name));
   for (const XmlElement& one : children) {
     if (std::ranges::count(lists, one.name) != 0) continue;
