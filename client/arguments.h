@@ -51,7 +51,7 @@ struct Arguments {
   std::string restart, resume;  ///< The mount to take over, by its mount point or its id.
   int device_fd = -1;           ///< /dev/fuse, for `resume`.
   int report_fd = -1;  ///< A socket on which the parent waits for the outcome of the start.
-  /// See protocol/mount/epoch_keys.h. They are not command-line options.
+  /// See protocol/keys/connection.inc. They are not command-line options.
   std::string mount_token;
   std::int64_t mount_epoch = 0;
 

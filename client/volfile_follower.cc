@@ -7,7 +7,7 @@
 
 #include "client/brick_changes.h"
 #include "client/implicit_xlators.h"
-#include "protocol/cluster/superseded.h"
+#include "protocol/cluster/generation.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/mount/change_forwarder.h"
 #include "protocol/s3/access_key.h"

@@ -15,8 +15,6 @@
 #include "client/span_xlators.h"
 #include "client/thin_arbiter_links.h"
 #include "protocol/credentials/admission.h"
-#include "protocol/mount/epoch_keys.h"
-#include "protocol/mount/getspec_keys.h"
 #include "protocol/s3/locked_objects.h"
 #include "rpc/tls/options.h"
 #include "rpc/tls/secure_access.h"

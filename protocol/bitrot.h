@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "protocol/keys.h"
 
 namespace ashlar::bitrot {
 
@@ -70,9 +71,6 @@ enum class Request : std::uint32_t {  // NOLINT(performance-enum-size): the type
   last_scrub,         ///< The reply has `scrub_key`.
   name_restored,      ///< Heal has restored a name of `gfid_key` that the brick had lost.
 };
-/// Identifies the latest scrub that has begun or continued since the brick started; 0 if none has.
-inline constexpr KeyName scrub_key{"ashlar.scrub"};
-inline constexpr KeyName damage_key{"ashlar.damage"}, gfid_key{"ashlar.damaged-gfid"};
 
 inline Ipc request(Request what) { return {.op = static_cast<std::uint32_t>(what)}; }
 

@@ -14,7 +14,6 @@
 
 #include "core/file_read.h"
 #include "core/iobuf.h"
-#include "core/keys.h"
 #include "protocol/bitrot.h"
 #include "protocol/crc32c.h"
 
@@ -28,10 +27,6 @@ using Sums = std::vector<std::uint32_t>;
 /// The checksums of the first blocks are in an xattr. That of block N beyond them is at offset
 /// 4 * N of the file's checksum file.
 inline constexpr std::uint64_t blocks_in_xattr = 8;
-
-/// A brick with checksums answers a request for a LocalFile with these two, the file and its
-/// checksum file. Clients that cannot verify do not know them, and so read through the brick.
-inline constexpr KeyName local_data{"ashlar.near-data"}, local_sums{"ashlar.near-sums"};
 
 /// Completes the checksum of a block of which `crc` covers the first `bytes`; the rest is zeros.
 inline std::uint32_t padded(std::uint32_t crc, std::size_t bytes) {

@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "core/call.h"
-#include "core/keys.h"
 #include "protocol/fops/credential_flags.h"
+#include "protocol/keys.h"
 
 namespace ashlar::caller_flags {
 
@@ -20,13 +20,3 @@ inline Call for_housekeeping(Call call = {}) {
 }
 
 }  // namespace ashlar::caller_flags
-
-namespace ashlar::caller_keys {
-
-/// In the reply to SETVOLUME, with the value 1: the brick accepts `groups`.
-inline constexpr KeyName accepts_groups{"ashlar.accepts-groups"};
-/// In a request: all supplementary groups of a caller that has more than a credential can hold, as
-/// XDR unsigned integers.
-inline constexpr KeyName groups{"ashlar.groups"};
-
-}  // namespace ashlar::caller_keys

@@ -146,6 +146,29 @@ inline constexpr std::string_view system_umount = "system-umount";
 inline constexpr std::string_view system_execute = "system-execute";
 inline constexpr std::string_view system_copy_file = "system-copy-file";
 inline constexpr std::string_view system_export_classic = "system-export-classic";
+
+// The operations of the CLI protocol for credentials. See docs/internals/cli-protocol.md.
+inline constexpr std::string_view pool_secure = "pool-secure";
+inline constexpr std::string_view pool_secure_off = "pool-secure-off";
+inline constexpr std::string_view pool_secure_status = "pool-secure-status";
+inline constexpr std::string_view node_admission = "node-admission";
+inline constexpr std::string_view volume_authorize = "volume-authorize";
+inline constexpr std::string_view volume_revoke = "volume-revoke";
+inline constexpr std::string_view volume_grants = "volume-grants";
+
+// The operations of the CLI protocol for the console, for mutes, and for stopping or renaming a
+// node. See docs/internals/cli-protocol.md.
+inline constexpr std::string_view console_enable = "console-enable";
+inline constexpr std::string_view console_disable = "console-disable";
+inline constexpr std::string_view console_status = "console-status";
+inline constexpr std::string_view console_node = "console-node";
+inline constexpr std::string_view console_add_token = "console-add-token";
+inline constexpr std::string_view console_remove_token = "console-remove-token";
+inline constexpr std::string_view health_history = "health-history";
+inline constexpr std::string_view health_mute = "health-mute";
+inline constexpr std::string_view health_unmute = "health-unmute";
+inline constexpr std::string_view peer_ok_to_stop = "peer-ok-to-stop";
+inline constexpr std::string_view peer_rename = "peer-rename";
 }  // namespace op
 
 struct Request {

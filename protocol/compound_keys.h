@@ -3,35 +3,17 @@
 // ignore the keys, and the client then sends the step as a request of its own.
 #pragma once
 
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <string_view>
+
 #include "core/call.h"
-#include "core/dict.h"
-#include "core/keys.h"
+#include "core/fops.h"
+#include "protocol/keys.h"
 
 namespace ashlar::compound_keys {
-
-/// A prefix for the name of a counter. In an (F)INODELK that locks: the value that an XATTROP adds
-/// after the lock is granted. In the reply: the result of that XATTROP.
-inline constexpr std::string_view count = "ashlar.count.";
-/// With the value 1: the counters are arrays of 64-bit numbers instead of 32-bit ones.
-inline constexpr KeyName wide{"ashlar.wide-counts"};
-/// A prefix for a key of the attached XATTROP's own xdata, in the request and in the reply.
-inline constexpr std::string_view along = "ashlar.along.";
-
-/// In an (F)XATTROP: a lock domain. If the XATTROP succeeds, the brick releases the caller's inode
-/// lock in that domain, from `unlock_start` to the end of the file. In the reply, with the value 1:
-/// the lock has been released.
-inline constexpr KeyName unlock{"ashlar.unlock"};
-inline constexpr KeyName unlock_start{"ashlar.unlock-start"};
-
-/// In a CREATE: the domain and the owner of a lock on the whole file, which the brick takes if the
-/// file is new. The file is created with the counters under the prefix `count`. In the reply, with
-/// the value 1: the caller holds the lock.
-inline constexpr KeyName lock{"ashlar.lock"};
-inline constexpr KeyName lock_owner{"ashlar.lock-owner"};
-
-/// With the value 1: no application waits for this request, so the request and its reply may be
-/// delayed and sent together with later messages.
-inline constexpr KeyName deferrable{"ashlar.no-hurry"};
 
 /// Adds all `entries` with `prefix`, which is `count` or `along`, before their names.
 inline void add(Dict& xdata, std::string_view prefix, const Dict& entries) {
@@ -58,6 +40,46 @@ inline Dict extract(const Dict& xdata, std::string_view prefix) {
     if (name.text().starts_with(prefix))
       entries.set(DictKey(name.text().substr(prefix.size())), value);
   return entries;
+}
+
+// The compound operations in which the attached step is a lock before the fop, or a change of
+// attributes after it (docs/internals/round-trips.md). A brick that does not know them would carry
+// out the fop without the lock, so a client asks for `has_steps` first.
+
+struct FirstLock {
+  enum class Kind : std::uint8_t { data, metadata, entries };
+  Kind kind = Kind::data;
+  LkOwner owner;  ///< Has 8 bytes.
+  std::string domain;
+
+  std::string encode() const {
+    return static_cast<char>(kind) + std::string(owner.view()) + domain;
+  }
+  static std::optional<FirstLock> decode(std::string_view bytes) {
+    constexpr std::size_t domain_at = 9;
+    if (bytes.size() <= domain_at) return {};
+    const auto kind = static_cast<std::uint8_t>(bytes[0]);
+    std::uint64_t owner = 0;
+    std::memcpy(&owner, bytes.data() + 1, sizeof owner);
+    if (kind > static_cast<std::uint8_t>(Kind::entries) || owner == 0) return {};
+    return FirstLock{static_cast<Kind>(kind), LkOwner::from_number(owner),
+                     std::string(bytes.substr(domain_at))};
+  }
+};
+
+inline void add_setattr(Dict& xdata, const Iatt& wanted, std::uint32_t valid) {
+  xdata.set_iatt(then_setattr, wanted);
+  xdata.set_uint(then_setattr_valid, valid);
+}
+/// Removes the keys of add_setattr() from `xdata`, and returns them.
+inline Dict take_setattr(Dict& xdata) {
+  Dict taken;
+  if (const Iatt* wanted = xdata.get_iatt(then_setattr))
+    add_setattr(taken, *wanted,
+                static_cast<std::uint32_t>(xdata.get_int(then_setattr_valid).value_or(0)));
+  xdata.erase(then_setattr);
+  xdata.erase(then_setattr_valid);
+  return taken;
 }
 
 }  // namespace ashlar::compound_keys

@@ -7,12 +7,13 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/fops.h"
-#include "core/keys.h"
+#include "core/lane.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/credential_flags.h"
 #include "protocol/fops/effects.h"
@@ -27,31 +28,6 @@ inline constexpr std::size_t entries_max = 16384;
 /// The operation of the IPC fop that is a RENEW, and the lease type of the RECALL_LEASE callback
 /// that asks for one.
 inline constexpr std::uint32_t renew_op = 0x41534844;
-/// In a RENEW: the delegations that the client returns. In the reply: those that are recalled.
-inline constexpr KeyName ids_key{"ashlar.delegation.ids"};
-/// In a RENEW: the client returns everything and needs no lease.
-inline constexpr KeyName last_key{"ashlar.delegation.last"};
-/// In the reply to a RENEW or an ACQUIRE, with the value 1.
-inline constexpr KeyName granted_key{"ashlar.delegation.granted"};
-
-/// Makes a LEASE fop on a directory an ACQUIRE. The value is an id that the client chooses.
-inline constexpr KeyName id_key{"ashlar.delegation.id"};
-/// In an ACQUIRE: the client wants a write delegation.
-inline constexpr KeyName write_key{"ashlar.delegation.write"};
-/// In an ACQUIRE: refuse it if the directory has more entries than this.
-inline constexpr KeyName limit_key{"ashlar.delegation.limit"};
-/// In an ACQUIRE: it is for this subdirectory, which the client is about to create.
-inline constexpr KeyName new_gfid_key{"ashlar.delegation.new-gfid"};
-inline constexpr KeyName new_name_key{"ashlar.delegation.new-name"};
-/// In an ACQUIRE: the client wants a *claim*, which is a write delegation of only the object with
-/// this gfid. It is granted even if the object needs heal or is absent, and refused with EAGAIN.
-inline constexpr KeyName claim_key{"ashlar.delegation.claim"};
-
-/// In a LOOKUP or READDIRP: asks for all xattrs for which is_cached_xattr() holds. The brick
-/// repeats the key for each object whose xattrs it has returned.
-inline constexpr KeyName xattrs_key{"ashlar.delegation.xattrs"};
-/// In an UNLINK: fail with ESTALE unless the name leads to this gfid.
-inline constexpr KeyName expected_key{"ashlar.delegation.expected"};
 
 /// Leaves out security.selinux, which on a brick is the label of its own host, and the xattrs of
 /// geo-replication, which bricks hide.
@@ -129,5 +105,33 @@ Touched touched_by(const F& op) {
     if (const auto gfid = op.xdata.get_gfid(keys::gfid_req)) touched.add(object_key(*gfid));
   return touched;
 }
+
+// The key with which a translator keeps its reply out of the cache of delegations
+// (docs/internals/delegations.md).
+
+inline void set_uncacheable(Dict& reply) { reply.set_int(uncacheable_key, 1); }
+inline bool is_cacheable(const Dict& reply) { return !reply.contains(uncacheable_key); }
+
+// The hint with which a client's delegations spare replicate the assessment of an object
+// (docs/internals/delegations.md).
+
+/// Travels in the xdata of a fop, and refers to the fop's inode. The times are lane times.
+struct Agreement {
+  Nanos since{0};  ///< After this time, every brick has found that the object needs no heal.
+  Nanos until{0};  ///< The end of the leases, which keep other clients from changing the object.
+
+  void add_to(Dict& xdata) const {
+    xdata.set_int(since_key, since.count());
+    xdata.set_int(until_key, until.count());
+  }
+  /// Removes the hint from `xdata`, and returns it.
+  static std::optional<Agreement> take_from(Dict& xdata) {
+    const auto first = xdata.get_int(since_key), last = xdata.get_int(until_key);
+    if (!first || !last) return {};
+    xdata.erase(since_key);
+    xdata.erase(until_key);
+    return Agreement{.since = Nanos(*first), .until = Nanos(*last)};
+  }
+};
 
 }  // namespace ashlar::delegation

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar {
 
@@ -34,11 +34,6 @@ inline constexpr std::string_view info = "glusterfs.heal-info", state = "heal-in
 inline constexpr std::string_view split_brain = "glusterfs.heal-sbrain", op = "heal-op",
                                   child = "child-name", failure = "sh-fail-msg",
                                   gfid_message = "gfid-heal-msg";
-/// Virtual xattrs of a self-heal daemon: start an index heal, start a full heal, list the crawls.
-inline constexpr std::string_view of_daemon = "ashlar.heal.",
-                                  launch_index = "ashlar.heal.launch-index",
-                                  launch_full = "ashlar.heal.launch-full",
-                                  crawls = "ashlar.heal.crawls";
 }  // namespace heal_names
 
 /// One crawl of a self-heal daemon through the heal index of one brick, or through its whole tree.
@@ -55,16 +50,24 @@ std::string encode(const std::list<HealCrawl>& crawls);
 /// Stops at the first malformed line.
 std::list<HealCrawl> decode_crawls(std::string_view text);
 
+// The request behind `gluster volume heal VOLNAME split-brain accept-fragments FILE`.
+
+/// Takes the same path as the operations that resolve a split brain, but goes to disperse sets. The
+/// number lies outside the range that GlusterFS uses.
+inline constexpr HealOp accept_fragments_op{100};
+
 }  // namespace ashlar
 
 namespace ashlar::checksum_keys {
 
-/// Asks an RCHECKSUM for one checksum per chunk of `piece_bytes`, so that heal copies only the
-/// chunks that differ. The request holds a random key of `key_bytes`, so that a user cannot
-/// construct two chunks with the same checksum. The reply holds `sum_bytes` for each chunk: its
-/// Poly1305 tag, or zeros for a chunk of zeros. The usual checksums are then left out.
-inline constexpr KeyName pieces{"ashlar.checksums"};
 inline constexpr std::uint32_t piece_bytes = 4096;
 inline constexpr std::size_t key_bytes = 32, sum_bytes = 16;
 
 }  // namespace ashlar::checksum_keys
+
+namespace ashlar::index_keys {
+
+/// The indices, in the order in which heal looks at them.
+inline constexpr std::array lists = {pending_list, dirty_list, changes_list};
+
+}  // namespace ashlar::index_keys

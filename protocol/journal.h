@@ -11,8 +11,8 @@
 
 #include "core/gfid.h"
 #include "core/iatt.h"
-#include "core/keys.h"
 #include "core/wire_errno.h"
+#include "protocol/keys.h"
 
 namespace ashlar::journal {
 
@@ -21,8 +21,6 @@ inline constexpr std::uint32_t read_ipc = 0x41534a01;    ///< ReadRequest and Re
 inline constexpr std::uint32_t scan_ipc = 0x41534a02;    ///< ScanRequest and ScanReply.
 inline constexpr std::uint32_t status_ipc = 0x41534a03;  ///< The reply's xdata has the counters.
 constexpr bool is_request(std::uint32_t op) { return op >= read_ipc && op <= status_ipc; }
-/// The encoded request or reply (protocol/journal/codec.h), in the xdata.
-inline constexpr KeyName message_key{"ashlar.journal"};
 
 /// A set of byte ranges of a file.
 class Ranges {

@@ -10,15 +10,14 @@
 #include <string_view>
 
 #include "core/fops.h"
+#include "protocol/keys.h"
 
 namespace ashlar {
 
 /// Identifies a file that a brick has open: a descriptor of the brick's process, and the device and
 /// inode number that the descriptor must lead to.
 struct LocalFile {
-  /// The virtual xattr that FGETXATTR asks for. A translator that must see all reads rejects the
-  /// request with opnotsupp.
-  static constexpr KeyName key{"ashlar.near-file"};
+  static constexpr KeyName key = local_file_keys::file;
 
   std::int32_t pid = 0;
   std::int32_t descriptor = -1;

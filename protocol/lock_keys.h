@@ -1,55 +1,18 @@
 // Ashlar's extensions of the LK fop. See docs/internals/protocol-extensions.md.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string_view>
 
 #include "core/fops.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::lock_keys {
-
-/// In a GETLK request: instead of describing a lock, the brick tells whether its mandatory locks
-/// would admit the caller's read or write of the range. It fails with EAGAIN if a lock forbids the
-/// I/O, and with EBUSY if the caller is fenced.
-inline constexpr KeyName tests_io{"ashlar.lk.test-io"};
-
-/// In a GETLK request, within the client: the value is a LockProbe.
-inline constexpr KeyName probe{"ashlar.lk.probe"};
-
-/// In a request for a lock, with the value 1: if the connection ends, the brick keeps the lock for
-/// some time, because another process will resume the mount and reclaim it.
-inline constexpr KeyName keep{"ashlar.lk.keep"};
-
-/// In an unlock, with the value 1: other bricks have refused the lock, so no program has held it.
-inline constexpr KeyName rollback{"ashlar.lk.rollback"};
-
-/// In an LK request, within the brick: a text that identifies the sender across reconnects and,
-/// for a mount, across graphs and processes. protocol/server sets it.
-inline constexpr KeyName claimant{"ashlar.lk.claimant"};
-
-/// In the reply to a request for a lock: a number that identifies the brick process and the
-/// connection. The request that reclaims the lock repeats it.
-inline constexpr KeyName receipt{"ashlar.lk.receipt"};
-
-/// In a request for a new lock, with the value 1: each brick checks the mode and may offer a
-/// delegation. A translator removes the key to forbid that.
-inline constexpr KeyName shortcuts{"ashlar.lk.shortcuts"};
-
-/// In the reply to a request with `shortcuts`, with the value 1: after the grant, the file had no
-/// sticky bit, so it had not migrated. A set returns the key only if that is certain.
-inline constexpr KeyName not_sticky{"ashlar.lk.not-sticky"};
-
-/// In the FGETXATTR that interrupts a waiting request, with the value 1: it applies only to
-/// requests with the caller's lk-owner, even if this brick has none.
-inline constexpr KeyName same_owner{"ashlar.lk.same-owner"};
 
 /// What EAGAIN means in the reply to a request with keys::lock_reclaim.
 inline constexpr std::string_view reclaim_refusal =
     "another program has the lock, or may have had it meanwhile";
-
-/// The virtual xattr through which a brick moves POSIX locks from one fd to another.
-inline constexpr KeyName lockinfo{"trusted.glusterfs.lockinfo"};
 
 }  // namespace ashlar::lock_keys
 
@@ -84,3 +47,35 @@ inline void track_locks(bool& has_locks, const Lk& op, const Lk::Reply& reply) {
 }
 
 }  // namespace ashlar
+
+// How a set brings a POSIX lock to a brick that lacks it. See docs/internals/locks.md.
+namespace ashlar::lock_restore {
+
+/// What shows that no other program has had the lock.
+enum class Proof : std::uint8_t {
+  history = 0,  ///< The brick must check its history, as for any reclaim.
+  quorum = 1,   ///< A quorum of the set has kept the lock.
+};
+
+/// How long a client keeps the grant of the first brick while other bricks refuse the lock.
+inline constexpr std::chrono::milliseconds contest_time(340);
+inline constexpr std::chrono::milliseconds wait_time = 3 * contest_time;
+
+}  // namespace ashlar::lock_restore
+
+// How an unlink treats distribute's file lock. See docs/internals/locks.md.
+//
+// A rename takes the file lock first, and the locks on names afterwards. An unlink that waited on
+// the brick for the file lock would do so while it holds the lock on its name, which reverses that
+// order.
+namespace ashlar::file_lock {
+
+inline constexpr const char* domain = "dht.file.migrate";
+
+inline void yield_to_holder(Dict& xdata) { xdata.set_int(yields, 1); }
+inline void ignore_holder(Dict& xdata) { xdata.set_int(yields, std::int64_t{0}); }
+inline bool has_yielded(const Error& error) {
+  return error == Errno::busy && error.xdata.contains(yields);
+}
+
+}  // namespace ashlar::file_lock

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "core/keys.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"

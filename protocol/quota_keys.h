@@ -3,17 +3,9 @@
 
 #include <cstdint>
 
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::quota_keys {
-
-/// In a request, with the value 1: another brick has accepted the change, so this brick follows it
-/// even slightly beyond a limit. GlusterFS's bricks ignore keys with this prefix.
-inline constexpr KeyName accepted{"glusterfs.internal-ctx.quota-accepted"};
-/// GlusterFS's keys. In the reply to a STATFS: the figures are those of a limit on the whole
-/// volume. In the request: report the brick's disk instead.
-inline constexpr KeyName deem_statfs{"quota-deem-statfs"};
-inline constexpr KeyName ignore_deem_statfs{"ignore-deem-statfs"};
 
 /// An IPC within a brick. storage/posix replies with `repairs`, the number of gfid handles that it
 /// has added or removed without a request to do so.
@@ -63,3 +55,14 @@ inline constexpr KeyName elsewhere{"elsewhere"};
 inline constexpr KeyName missing{"missing"};
 
 }  // namespace ashlar::quota_keys
+
+// What features/accounting shares about an unfinished count.
+namespace ashlar::quota {
+
+/// In the reply to the request `report` while a count runs: its progress, as text.
+inline constexpr KeyName count_permille{"permille"}, count_seconds_left{"seconds_left"};
+
+/// The file that holds the count, in .glusterfs/unlink. storage/posix spares it when it starts.
+inline constexpr const char* saved_count_name = "quota-count";
+
+}  // namespace ashlar::quota

@@ -13,7 +13,7 @@
 #include "core/dict.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::recycle {
 
@@ -28,16 +28,6 @@ inline bool is_bin(const Gfid& directory) {
   return std::equal(gfid_prefix.begin(), gfid_prefix.end(), directory.bytes.begin());
 }
 
-/// In a RENAME or LINK into the bin, with the value 1: the request is part of an unlink. Distribute
-/// may replace the salt of the new name. A brick fails such a RENAME with EISDIR for a directory,
-/// and applies unlink_keys::no_linkto and create_keys::parent_xattr to it.
-inline constexpr KeyName keep_key{"ashlar.recycle.keep"};
-/// In the reply to such a request, within the client: the new name, if distribute has changed it.
-inline constexpr KeyName name_key{"ashlar.recycle.name"};
-/// In an UNLINK or RMDIR, within the client: the name is temporary, or the old name of a rename.
-inline constexpr KeyName bypass_key{"ashlar.recycle.bypass"};
-/// The xattr with a Record. A long record is the content of its file instead.
-inline constexpr KeyName record_xattr{"user.ashlar.recycle"};
 /// A virtual xattr, followed by a gfid: the object's paths, or nothing if it does not exist.
 inline constexpr std::string_view path_xattr_prefix = "glusterfs.recycle.path.";
 
@@ -77,5 +67,34 @@ struct Record {
   std::string encode() const;
   static std::optional<Record> decode(std::string_view bytes);
 };
+
+// How a directory comes back from the recycle bin (docs/internals/recycle-bin.md).
+
+/// The mode of a restored directory until it is finished: sticky, and private to its owner.
+inline constexpr unsigned unfinished_mode = 01700;
+
+/// A restored directory is the *successor* of the removed one. It has a new gfid, so that no brick
+/// or cache can confuse the two, but that gfid begins with this many bytes of the old one.
+inline constexpr std::size_t lineage_bytes = 10;
+
+/// Whether the two are one directory, or one is a successor of the other.
+inline bool is_same_lineage(const Gfid& a, const Gfid& b) {
+  return std::equal(a.bytes.begin(), a.bytes.begin() + lineage_bytes, b.bytes.begin());
+}
+
+inline Gfid successor_gfid(const Gfid& removed, Gfid random) {
+  std::copy_n(removed.bytes.begin(), lineage_bytes, random.bytes.begin());
+  return random;
+}
+
+// The two kinds of rename into the recycle bin (docs/internals/recycle-bin.md).
+
+/// A value of keep_key: the client has looked the file up.
+inline constexpr std::int64_t examined = 1;
+/// A value of keep_key: the client knows only the name, and takes no lock. The request fails with
+/// EBUSY if the file needs more than that, for example because it has other names.
+inline constexpr std::int64_t unexamined = 2;
+
+inline bool is_unexamined(const Dict& xdata) { return xdata.get_int(keep_key) == unexamined; }
 
 }  // namespace ashlar::recycle

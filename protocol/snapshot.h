@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "core/gfid.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::capture {
 
@@ -19,8 +19,6 @@ namespace ashlar::capture {
 inline constexpr std::string_view snapshots_directory = "snaps", clones_directory = "clones";
 /// A copy has this suffix until it is complete and synced.
 inline constexpr std::string_view unfinished_suffix = ".part";
-/// On .glusterfs: the ID of the snapshot of the last complete restore, as text.
-inline constexpr const char* restored_xattr = "trusted.ashlar.restored-from";
 
 inline std::string snapshot_path(const std::string& brick, const Gfid& id) {
   return brick + "/.glusterfs/" + std::string(snapshots_directory) + '/' + id.text();
@@ -113,3 +111,16 @@ inline constexpr KeyName gfid{"gfid"}, changed_name{"changed_name"};
 }
 
 }  // namespace ashlar::capture
+
+// Further requests of a capture, which features/name-records answers. They
+// precede `pause`, so that the copies have no undecided change of names.
+namespace ashlar::capture::requests {
+
+/// Holds new changes of names back until `resume`, `abort` or `release-names`. The reply has the
+/// IDs of the undecided ones in `changes`, separated by blanks.
+inline constexpr const char* hold_names = "hold-names";
+/// Admits the changes in `changes`, and waits briefly until none is undecided.
+inline constexpr const char* finish_names = "finish-names";
+inline constexpr const char* release_names = "release-names";
+
+}  // namespace ashlar::capture::requests

@@ -21,7 +21,7 @@ LINK = re.compile(r"\]\(<?([^)\s>]+)[^)]*\)|^\[[^\]^]+\]: +(\S+)", re.M)
 CITATION = re.compile(r"(?<![\w/])docs/[\w/.-]+\.md(#[\w-]+)?")
 PATH = re.compile(r"[\w.*+{},/-]+")
 PLACEHOLDER = re.compile(r"\b(CATEGORY|NAME|TYPE)\b")
-SOURCE_SUFFIXES = (".h", ".cc", ".py", ".md", ".tsv")
+SOURCE_SUFFIXES = (".h", ".cc", ".inc", ".py", ".md", ".tsv")
 # Names that look like files of the repository, but are generated or belong to other projects.
 NOT_IN_REPOSITORY = {"client/places.h"}
 

@@ -151,7 +151,7 @@ def is_product(path):
 
 
 def product_sources(files):
-    return {path: text for path, text in files.items() if is_product(path) and path.endswith((".h", ".cc"))}
+    return {path: text for path, text in files.items() if is_product(path) and path.endswith((".h", ".cc", ".inc"))}
 
 
 def check_includes(path, text):

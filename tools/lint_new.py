@@ -126,7 +126,7 @@ def check_format_and_scripts(files: list[str], new: set[str]) -> list[bool]:
     mypy = Linter(["mypy", "--strict", "--cache-dir=/dev/null"], ["mypy.ini", *all_python])
     shellcheck = Linter(["shellcheck"], named("shellcheckrc"))
     return [
-        report("format (tools/lint --fix repairs it)", clang_format.check_each(named(".cc", ".h"))),
+        report("format (tools/lint --fix repairs it)", clang_format.check_each(named(".cc", ".h", ".inc"))),
         report(f"flake8 on {len(python)} new files", flake8.check_each(python)),
         report(f"mypy on {len(typed)} new files", mypy.check_together(typed)),
         report(f"shellcheck on {len(shell)} new files", shellcheck.check_together(shell)),

@@ -17,8 +17,8 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "core/units.h"
+#include "protocol/cli_protocol.h"
 #include "protocol/json/bytes.h"
-#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::cli {
 namespace {

@@ -18,7 +18,7 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "core/units.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {
 namespace {

@@ -7,9 +7,8 @@
 
 #include "core/check.h"
 #include "core/graph.h"
-#include "protocol/check/messages.h"
 #include "protocol/heal.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::fsck {
 

@@ -30,7 +30,7 @@
 #include "client/recycle/restore.h"
 #include "client/recycle/system.h"
 #include "core/units.h"
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::recycle {
 namespace {

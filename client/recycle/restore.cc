@@ -14,7 +14,7 @@
 #include <ranges>
 #include <utility>
 
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::recycle {
 namespace {

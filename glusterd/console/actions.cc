@@ -16,7 +16,6 @@
 #include "glusterd/commands/services.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_retention.h"
-#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
 namespace {

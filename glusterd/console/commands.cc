@@ -13,7 +13,7 @@
 #include "glusterd/console/access.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 #include "rpc/tls/https_identity.h"
 #include "rpc/tls/tls.h"
 

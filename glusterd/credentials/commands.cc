@@ -4,7 +4,7 @@
 
 #include "glusterd/credentials/credentials.h"
 #include "glusterd/credentials/survey.h"
-#include "protocol/credentials/operations.h"
+#include "protocol/cli_protocol.h"
 #include "rpc/tls/authority.h"
 
 namespace ashlar::glusterd {

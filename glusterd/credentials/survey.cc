@@ -8,7 +8,7 @@
 #include "glusterd/commands/reporting.h"
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/credentials/operations.h"
+#include "protocol/cli_protocol.h"
 #include "rpc/tls/secure_access.h"
 
 namespace ashlar::glusterd {

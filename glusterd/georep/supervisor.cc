@@ -11,7 +11,7 @@
 #include "glusterd/georep/receiver_calls.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/cluster/generation.h"
+#include "protocol/keys.h"
 #include "volfiles/georep_graph.h"
 #include "volfiles/georep_links.h"
 #include "volfiles/option_support.h"

@@ -9,7 +9,7 @@
 #include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/commands/named_node.h"
 #include "glusterd/handlers/handlers.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "core/name_text.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "volfiles/graph_builder.h"
 #include "volfiles/volume_options.h"
 

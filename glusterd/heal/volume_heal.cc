@@ -5,7 +5,7 @@
 #include "glusterd/heal/heal.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/cluster/lead.h"
-#include "protocol/disperse/accept_fragments.h"
+#include "protocol/heal.h"
 #include "volfiles/has_lead.h"
 #include "volfiles/volume_options.h"
 

@@ -16,7 +16,7 @@
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/monitor/node_metrics.h"
 #include "protocol/check/progress_file.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

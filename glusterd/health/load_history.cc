@@ -9,7 +9,7 @@
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

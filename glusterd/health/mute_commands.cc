@@ -9,7 +9,7 @@
 #include "core/units.h"
 #include "glusterd/health/health.h"
 #include "glusterd/report/problem_kinds.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -17,7 +17,7 @@
 #include "glusterd/health/stop_verdict.h"
 #include "glusterd/health/volume_health.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::glusterd {
 namespace {

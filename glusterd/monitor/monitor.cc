@@ -14,7 +14,7 @@
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/monitor/node_metrics.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/cluster/lead.h"
+#include "protocol/keys.h"
 #include "protocol/monitoring/traffic_json.h"
 #include "volfiles/has_lead.h"
 #include "volfiles/option_value.h"

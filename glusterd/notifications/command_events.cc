@@ -13,7 +13,6 @@
 
 #include "core/units.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/monitoring/console_operations.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -10,7 +10,7 @@
 #include "glusterd/commands/reporting.h"
 #include "glusterd/quota/quotas.h"
 #include "glusterd/state/json_text.h"
-#include "protocol/quota/saved_count.h"
+#include "protocol/quota_keys.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {

@@ -1,5 +1,5 @@
 // Moves the limits of a removed directory to the one that a restore from the recycle bin has
-// created in its place (protocol/recycle/restore.h).
+// created in its place (protocol/recycle.h).
 #include <algorithm>
 #include <map>
 #include <set>

@@ -7,7 +7,6 @@
 
 #include "glusterd/s3/s3.h"
 #include "glusterd/state/pool_version.h"
-#include "protocol/s3/bucket_settings.h"
 #include "protocol/s3/status.h"
 #include "volfiles/generate.h"
 #include "volfiles/option_support.h"

@@ -27,7 +27,6 @@
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
 #include "protocol/brick/security_xattrs.h"
-#include "protocol/disperse/brick_position.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
 #include "rpc/rdma/module.h"

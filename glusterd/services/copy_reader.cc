@@ -27,8 +27,6 @@
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/bitrot.h"
-#include "protocol/cluster/heal_stamp.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/recovery/record.h"
 #include "protocol/sync_mark.h"
 

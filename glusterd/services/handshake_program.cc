@@ -10,7 +10,7 @@
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/cli_protocol.h"
-#include "protocol/mount/getspec_keys.h"
+#include "protocol/keys.h"
 #include "rpc/tls/tls.h"
 #include "volfiles/volfile_names.h"
 #include "volfiles/volume_options.h"

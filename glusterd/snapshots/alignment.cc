@@ -16,7 +16,6 @@
 
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
-#include "protocol/names/name_hold.h"
 #include "protocol/snapshot.h"
 
 namespace ashlar::glusterd {

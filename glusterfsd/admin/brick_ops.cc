@@ -25,7 +25,6 @@
 #include "protocol/georep.h"
 #include "protocol/journal.h"
 #include "protocol/json/bytes.h"
-#include "protocol/recovery_keys.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
 

@@ -8,12 +8,11 @@
 
 #include "core/connected_client.h"
 #include "glusterfsd/heap_use.h"
+#include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lag.h"
-#include "protocol/cluster/seal.h"
-#include "protocol/cluster/thin_arbiter_report.h"
+#include "protocol/cluster/thin_arbiter_link.h"
 #include "protocol/credentials/admission.h"
-#include "protocol/handshake_keys.h"
 #include "protocol/names/name_votes.h"
 
 namespace ashlar {
@@ -57,7 +56,7 @@ Json processes_json(const Graph& graph) {
     };
     processes.push_back({{"uid", client.uid},
                          {"process", client.process},
-                         {"is_reopening", has_call(handshake_keys::reopening_call)},
+                         {"is_reopening", has_call(reopening_call)},
                          {"lacks_thin_arbiter", has_call(thin_arbiter_report::connecting_call)}});
   }
   return processes;

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "protocol/fops/file_client.h"
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 
 namespace ashlar {
 namespace {

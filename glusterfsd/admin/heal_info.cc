@@ -14,12 +14,8 @@
 
 #include "glusterfsd/admin/heal_index.h"
 #include "protocol/brick/deleted_survey.h"
-#include "protocol/cluster/heal_stamp.h"
 #include "protocol/cluster/lead.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
-#include "protocol/names/name_votes.h"
-#include "protocol/recovery_keys.h"
 
 namespace ashlar {
 namespace {

@@ -10,7 +10,6 @@
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"
-#include "protocol/disperse/accept_fragments.h"
 #include "protocol/heal.h"
 #include "protocol/monitoring/heal_progress.h"
 

@@ -8,7 +8,6 @@
 
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/name_conflicts.h"
-#include "protocol/disperse/accept_fragments.h"
 #include "protocol/fops/file_client.h"
 
 namespace ashlar {

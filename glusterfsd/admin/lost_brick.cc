@@ -15,8 +15,7 @@
 #include <vector>
 
 #include "glusterfsd/admin/heal_index.h"
-#include "protocol/disperse_keys.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar {
 namespace {

@@ -17,7 +17,7 @@
 #include "glusterfsd/admin/brick_files.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/quota_keys.h"
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 
 namespace ashlar {
 namespace {

@@ -5,10 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "protocol/classes/keys.h"
-#include "protocol/cluster/rebalance_progress.h"
-#include "protocol/cluster/remaining_files.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar {
 

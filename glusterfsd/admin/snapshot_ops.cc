@@ -6,8 +6,6 @@
 
 #include "glusterfsd/admin/brick_files.h"
 #include "protocol/brick/held_files.h"
-#include "protocol/names/name_hold.h"
-#include "protocol/recovery_keys.h"
 #include "protocol/snapshot.h"
 
 namespace ashlar {

@@ -3,11 +3,16 @@
 
 #include <cstdint>
 #include <limits>
+#include <string_view>
 #include <utility>
 
 #include "core/call.h"
 
 namespace ashlar {
+
+/// Until a client with handshake_keys::reopens has reopened its files, the brick lists a call with
+/// this name among the client's calls in progress.
+inline constexpr std::string_view reopening_call = "REOPEN";
 
 /// protocol/server keeps this in a client's slots until the client's last request has ended. None
 /// of the functions suspends.

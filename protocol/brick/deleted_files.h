@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "core/call.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::deleted_files {
 
@@ -34,12 +34,9 @@ enum class State : std::uint8_t {
 
 /// Returns the next files after the one under keys::gfid_req, and an empty list at the end.
 inline constexpr std::uint32_t list_ipc = 0x41444601;
-/// In that reply: for each file, 16 bytes of gfid and 1 byte of State.
-inline constexpr KeyName list_key{"ashlar.deleted.list"};
 /// Creates an empty copy of the file under keys::gfid_req. The caller becomes its owner, and the
 /// other keys become its xattrs. errors  exist: the brick has the file, with or without a name
 inline constexpr std::uint32_t create_ipc = 0x41444602;
-inline constexpr KeyName mode_key{"ashlar.deleted.mode"};
 /// Frees the file under keys::gfid_req if it is overdue.
 inline constexpr std::uint32_t discard_ipc = 0x41444603;
 

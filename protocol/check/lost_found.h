@@ -11,8 +11,6 @@
 namespace ashlar::fsck {
 
 inline constexpr std::string_view lost_found_name = "lost+found";
-/// Describes the finding for which an object was moved or copied to /lost+found.
-inline constexpr KeyName found_as_xattr{"trusted.ashlar.found-as"};
 
 /// A range of a regular file, as one translator serves it.
 struct FileRange {

@@ -11,6 +11,7 @@
 #include "core/xlator.h"
 #include "protocol/encoding/fields.h"
 #include "protocol/fops/gone.h"
+#include "protocol/keys.h"
 
 namespace ashlar::fsck {
 
@@ -31,16 +32,6 @@ constexpr bool is_for_distribute(std::uint32_t op) {
 constexpr bool is_for_shard(std::uint32_t op) {
   return op == list_shards_ipc || op == examine_shard_ipc;
 }
-
-/// The xdata key of the encoded request or reply.
-inline constexpr KeyName message_key{"ashlar.check.message"};
-
-/// In the reply to a probe of the root: when the brick's process started, in nanoseconds since
-/// 1970. Version 0.2.0 omits it.
-inline constexpr KeyName started_key{"ashlar.check.started"};
-
-/// A check holds an inode lock on the root in this domain, so that only one check runs at a time.
-inline constexpr std::string_view lock_domain = "ashlar.check";
 
 enum class Mode : std::uint8_t { report, repair, purge };
 

@@ -12,7 +12,7 @@
 #include "core/name_text.h"
 #include "core/units.h"
 #include "protocol/encoding/fields.h"
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::classes {
 

@@ -3,27 +3,20 @@
 // brick decides on the delegation before it carries out the fop.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "core/dict.h"
+#include "core/gfid.h"
 #include "protocol/compound_keys.h"
 #include "protocol/delegation.h"
 
 namespace ashlar::delegation::attached {
-
-/// In the reply to a RENEW, with the value 1: the brick accepts an attached ACQUIRE.
-inline constexpr KeyName accepted_key{"ashlar.delegation.accepts-attached"};
-/// In the reply to the fop, with the id of the delegation. After a refusal, a MKDIR is carried out
-/// all the same, and a listing is empty.
-inline constexpr KeyName granted_id_key{"ashlar.delegation.granted-id"};
-inline constexpr KeyName refused_id_key{"ashlar.delegation.refused-id"};
-
-/// After a grant, the brick looks the listed directory up. This is a prefix for the keys of that
-/// LOOKUP and of its reply.
-inline constexpr std::string_view lookup_prefix = "ashlar.delegation.lookup.";
-/// In the reply to the listing: the attributes that the LOOKUP has found.
-inline constexpr KeyName stat_key{"ashlar.delegation.stat"};
 
 /// The keys of the ACQUIRE, and those of the LOOKUP without their prefix.
 struct Request {
@@ -71,3 +64,41 @@ inline Dict decision_in(const Dict& xdata) {
 }
 
 }  // namespace ashlar::delegation::attached
+
+// What a brick reports with a delegation, so that a client can hold it while the bricks of a set
+// differ (docs/internals/delegations.md).
+namespace ashlar::delegation {
+
+struct GrantReport {
+  /// A hash of the names and gfids that the delegation covers on this brick.
+  std::uint64_t entries = 0;
+  /// The objects that are dirty or blame a brick, and files with hard links while any object of the
+  /// brick needs heal. They can include the directory.
+  std::vector<Gfid> unsettled;
+  /// The brick is unverified, or an object is unsettled for another reason than a change that the
+  /// client itself has under way.
+  bool needs_heal = false;
+
+  void add_to(Dict& xdata) const {
+    xdata.set_int(entries_key, static_cast<std::int64_t>(entries));
+    if (needs_heal) xdata.set_int(needs_heal_key, 1);
+    std::string bytes;
+    for (const Gfid& gfid : unsettled) bytes.append(gfid.bytes.begin(), gfid.bytes.end());
+    if (!bytes.empty()) xdata.set_bytes(unsettled_key, std::move(bytes));
+  }
+  /// A grant without a report shows that nothing needs heal.
+  static std::optional<GrantReport> in(const Dict& xdata) {
+    const std::optional<std::int64_t> hash = xdata.get_int(entries_key);
+    if (!hash) return {};
+    GrantReport report;
+    report.entries = static_cast<std::uint64_t>(*hash);
+    report.needs_heal = xdata.contains(needs_heal_key);
+    constexpr std::size_t size = sizeof(Gfid::bytes);
+    for (std::string_view rest = xdata.get_bytes(unsettled_key).value_or(""); rest.size() >= size;
+         rest.remove_prefix(size))
+      std::ranges::copy(rest.substr(0, size), report.unsettled.emplace_back().bytes.begin());
+    return report;
+  }
+};
+
+}  // namespace ashlar::delegation

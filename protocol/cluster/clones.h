@@ -10,32 +10,13 @@
 #include <cstdint>
 
 #include "core/xlator.h"
+#include "protocol/keys.h"
 
 namespace ashlar::clones {
-
-/// In the reply to SETVOLUME, with the value 1: the brick answers `support_ipc`, and copies a whole
-/// range or fails.
-inline constexpr KeyName is_known{"ashlar.clone.known"};
 
 /// Asks what the bricks can do at this moment. The request may have the gfid of the source in
 /// `source_key`, and the reply has a Support in `support_key`.
 inline constexpr std::uint32_t support_ipc = 0x41534301;
-inline constexpr KeyName source_key{"ashlar.clone.source"};
-inline constexpr KeyName support_key{"ashlar.clone.support"};
-/// In that reply, and in a request that admit() has accepted: the size of the blocks that the
-/// bricks share, if it exceeds block_bytes.
-inline constexpr KeyName block_key{"ashlar.clone.block-size"};
-
-/// In a request that admit() has accepted: 1 if the bricks are expected to share extents, else 0.
-inline constexpr KeyName shares_key{"ashlar.clone.shares"};
-/// In a request of replicate or disperse, which have checked under their locks that neither file
-/// migrates. The brick does not check again, because the bricks of a set could disagree.
-inline constexpr KeyName locked_key{"ashlar.clone.locked"};
-/// From shard to distribute, in a request for one block: the size of the whole source.
-inline constexpr KeyName file_size_key{"ashlar.clone.file-size"};
-/// From shard to distribute, in a MKNOD: the gfid of the file that is going to be cloned into the
-/// new one. The prefix keeps a brick from storing the key as an xattr.
-inline constexpr KeyName beside_key{"glusterfs.internal-ctx.clone-beside"};
 
 /// File systems share whole blocks, which usually have this size.
 inline constexpr std::uint64_t block_bytes = 4096;

@@ -8,25 +8,15 @@
 #include <string_view>
 
 #include "core/fiber.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::generation {
 
-/// An option of protocol/client and of protocol/server, with Generation::text() as its value. A
-/// brick also sends its own in the reply to SETVOLUME and in a notice.
-inline constexpr KeyName key{"ashlar.generation"};
-/// Accompanies a brick's generation: the latest one that the brick has had for longer than `grace`.
-inline constexpr KeyName overdue{"ashlar.generation-overdue"};
-/// In a SETVOLUME request, with the value 1: the client accepts notices.
-inline constexpr KeyName accepts_notices{"ashlar.accepts-generation"};
 /// The callback that carries a notice. Its argument is a dictionary, like that of SETVOLUME.
 inline constexpr std::uint32_t notice_procedure = 100;
 /// The time that a client has to fetch its new volfile.
 inline constexpr Nanos grace = std::chrono::seconds(10);
 
-/// protocol/client reports a newer generation to the owner of its graph as a CacheInvalidation that
-/// has `key`, and the brick's host under this key.
-inline constexpr KeyName host{"ashlar.generation-host"};
 /// The graph's owner tells protocol/client: a switch has begun; it adds no brick to existing sets.
 inline constexpr std::string_view is_switching_option = "ashlar.is-switching";
 inline constexpr std::string_view keeps_sets_option = "ashlar.keeps-sets";
@@ -57,4 +47,30 @@ struct Generation {
   }
 };
 
+// Tells a graph that the volume's bricks have changed. See docs/internals/generations.md.
+
+/// The option of performance/write-behind that the owner of a graph sets before it replaces it.
+inline constexpr std::string_view is_superseded_option = "ashlar.is-superseded";
+/// The option of protocol/client that it sets after a failed switch, for each brick that has left.
+inline constexpr std::string_view has_left_option = "ashlar.has-left";
+
 }  // namespace ashlar::generation
+
+// How bricks find the clients whose graph lacks a new brick (docs/internals/generations.md).
+namespace ashlar::late_clients {
+
+/// Asks a brick for a client with an earlier generation that lacks one of the request's
+/// `graph_bricks`. If there is one, the reply has its address under `address`.
+inline constexpr std::uint32_t query_ipc = 0x414c4301;
+
+}  // namespace ashlar::late_clients
+
+// Closes a brick that is being removed to new files (docs/internals/generations.md).
+namespace ashlar::seal {
+
+/// An IPC for trusted clients. When it has succeeded, no creation of a file is in progress on the
+/// brick, and new ones fail with EROFS until the volume's bricks change or the brick restarts. A
+/// brick of GlusterFS or of an earlier release fails it with another error than ENOTCONN or EAGAIN.
+inline constexpr std::uint32_t set_ipc = 0x41534c01;
+
+}  // namespace ashlar::seal

@@ -12,16 +12,13 @@
 #include <utility>
 
 #include "core/fops.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::locations {
 
 /// The xattr. With a dot and an offset appended, the lines begin at that offset.
 inline constexpr std::string_view xattr = "glusterfs.locations";
 
-/// The name in a GETXATTR that distribute sends to the subvolume of a file. The value is the end of
-/// a line: `copies` or `fragments`, a space, and the hosts with commas between them.
-inline constexpr KeyName holders{"ashlar.holders"};
 inline constexpr std::string_view copies = "copies", fragments = "fragments";
 
 inline bool is_question(std::string_view name) {

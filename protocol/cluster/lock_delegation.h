@@ -4,11 +4,10 @@
 
 #include <chrono>
 #include <cstdint>
-#include <string_view>
 
 #include "core/call.h"
-#include "core/dict.h"
-#include "core/keys.h"
+#include "core/fops.h"
+#include "protocol/keys.h"
 
 namespace ashlar::lock_delegation {
 
@@ -16,25 +15,6 @@ namespace ashlar::lock_delegation {
 /// departure of its request. A brick's grace period after a restart is longer.
 inline constexpr Nanos term = std::chrono::seconds(2);
 inline constexpr Nanos client_term = std::chrono::milliseconds(1900);
-
-/// In the reply to a request with lock_keys::shortcuts, with the value 1: the brick would delegate.
-inline constexpr KeyName offer{"ashlar.lk.offer"};
-
-/// In a request with lock_keys::shortcuts: the Digest of the locks that the client has on the file
-/// before this one. In the reply, with the value 1: the client holds the delegation, and the brick
-/// has forgotten the client's locks.
-inline constexpr KeyName delegate{"ashlar.lk.delegate"};
-
-/// In a request for a lock, with the value 1: the client has granted it under its delegation.
-/// In an unlock: the client has sent all such locks, and returns the delegation.
-inline constexpr KeyName hand_back{"ashlar.lk.hand-back"};
-
-/// In the reply to a request for a lock, within the client: a lane time since which no other client
-/// has locked or changed the file.
-inline constexpr KeyName held_since{"ashlar.lk.held-since"};
-
-/// The domain of the contention notice that recalls a delegation.
-inline constexpr std::string_view recall_domain = "ashlar.lk.recall";
 
 /// Whether a cache that was invalidated at `invalidated_at` for an earlier lock on the same file
 /// can be kept for the lock whose reply has `xdata`.
@@ -67,3 +47,13 @@ class Digest {
 };
 
 }  // namespace ashlar::lock_delegation
+
+// How a mount delays the return of a lock delegation until the kernel has written the file's dirty
+// pages. Nothing here leaves the client. See docs/internals/locks.md.
+namespace ashlar::mapped_writes {
+
+/// After the first request, protocol/client grants no lock on the file, but keeps the delegation
+/// until the second. It answers both without suspending.
+inline constexpr std::uint32_t hold_ipc = 0x414d5701, release_ipc = 0x414d5702;
+
+}  // namespace ashlar::mapped_writes

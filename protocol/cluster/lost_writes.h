@@ -6,28 +6,12 @@
 #include <string>
 
 #include "core/xlator.h"
+#include "protocol/keys.h"
 
 namespace ashlar::lost_writes {
 
 /// Identifies one failed write-back on one brick. 0 means none.
 using LossId = std::uint64_t;
-
-/// While a copy is damaged, its brick sets this key to the LossId in the replies to READ, SEEK,
-/// RCHECKSUM, STAT, FSTAT and FSYNC, and in the entries of READDIRP. A LOOKUP must ask for it.
-inline constexpr KeyName loss_key{"ashlar.lost-writes"};
-/// In an FSYNC: heal has rewritten the copy from intact ones. The value lists the losses that heal
-/// knew of when it began. The request fails if the copy has had another loss since.
-inline constexpr KeyName repaired_key{"ashlar.lost-writes.repaired"};
-/// In an FSYNC: no intact copy is left, so the loss is final and this copy is the file from now on.
-inline constexpr KeyName accepted_key{"ashlar.lost-writes.accepted"};
-/// In an error of FSYNC: the loss is final, so the success of other bricks must not hide it.
-inline constexpr KeyName final_key{"ashlar.lost-writes.final"};
-/// In an FSYNC: a number that the client keeps until it gets an error that has this key. While the
-/// number stays the same, the brick repeats its last error, because the reply was lost.
-inline constexpr KeyName receipt_key{"ashlar.lost-writes.receipt"};
-/// In the error of a query: this brick has lost the writes, but no client has used its copy in
-/// place of an intact one.
-inline constexpr KeyName local_key{"ashlar.lost-writes.local"};
 
 /// Asks a subvolume whether it has lost unsynced writes of this client to a file that has migrated
 /// away. An FSYNC cannot ask that, because the file is gone. The request fails with EIO, once, if
@@ -41,8 +25,6 @@ inline constexpr std::uint32_t known_crash_ipc = 0x414c5703;
 /// Tells protocol/client that other bricks have synced all changes which its brick has received, so
 /// that their loss on this brick is no error. The request is not sent.
 inline constexpr std::uint32_t synced_elsewhere_ipc = 0x414c5704;
-/// The gfid, in all requests.
-inline constexpr KeyName file_key{"ashlar.lost-writes.file"};
 
 inline Ipc request(std::uint32_t code, const Gfid& file) {
   Ipc op{.op = code};

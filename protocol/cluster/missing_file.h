@@ -3,13 +3,9 @@
 
 #include <chrono>
 
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::missing_file {
-
-/// In an EBADFD: the descriptor cannot be reopened because the brick lacks the file. Without this
-/// key, the descriptor has lost a lock on that brick.
-inline constexpr KeyName key{"ashlar.file-is-missing"};
 
 /// The pauses between a client's attempts to open an idle file on a brick that lacks it.
 inline constexpr std::chrono::nanoseconds retry_pause_min = std::chrono::seconds(2);

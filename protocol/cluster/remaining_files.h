@@ -14,10 +14,9 @@
 #include <string_view>
 #include <vector>
 
-namespace ashlar::remaining_files {
+#include "protocol/keys.h"
 
-/// In the reply to rebalance_keys::rebalance_status, if files remain: the result of encode().
-inline constexpr std::string_view key = "ashlar.rebalance.remaining";
+namespace ashlar::remaining_files {
 
 enum class Reason : std::uint8_t {
   locked,

@@ -2,10 +2,16 @@
 // docs/internals/sharding.md.
 #pragma once
 
+#include <endian.h>
+
+#include <array>
+#include <cstdint>
+#include <cstring>
 #include <string_view>
 
+#include "core/dict.h"
 #include "core/gfid.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::shard {
 
@@ -14,8 +20,25 @@ inline constexpr std::string_view directory_name = ".shard";
 inline constexpr Gfid directory_gfid{.bytes = {0xbe, 0x31, 0x86, 0x38, 0xe8, 0xa0, 0x4c, 0x6d, 0x97,
                                                0x7d, 0x7a, 0x93, 0x7a, 0xa8, 0x48, 0x06}};
 
-/// In an ENTRYLK on the root, with the value 1: the lock is on the root of the volume, even if the
-/// client has mounted a subdirectory.
-inline constexpr KeyName volume_root_key{"ashlar.volume-root"};
+// The xattrs with the sizes of a sharded file (docs/internals/sharding.md), for code outside
+// features/shard that has to recognize them.
+
+/// Asks a lookup or a listing for both xattrs.
+inline void request_sizes(Dict& xdata) {
+  xdata.set_uint(block_size_key, 0);
+  xdata.set_uint(sizes_key, 32);
+}
+
+/// Whether a sharded file's xattrs are invalid, or its block 0 is longer than the whole file.
+inline bool has_suspect_size(const Iatt& block_0, const Dict& xattrs) {
+  const auto block_size = xattrs.get_bytes(block_size_key);
+  if (!block_size || !block_0.is_regular()) return false;
+  std::array<std::uint64_t, 4> words{};
+  const std::string_view sizes = xattrs.get_bytes(sizes_key).value_or("");
+  if (block_size->size() != sizeof words[0] || sizes.size() != sizeof words) return true;
+  std::memcpy(words.data(), sizes.data(), sizeof words);
+  const std::uint64_t size = be64toh(words[0]), blocks = be64toh(words[2]);
+  return size > INT64_MAX || blocks > INT64_MAX || size < block_0.size;
+}
 
 }  // namespace ashlar::shard

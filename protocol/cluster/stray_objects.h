@@ -5,16 +5,13 @@
 #include <cstdint>
 
 #include "core/xlator.h"
+#include "protocol/keys.h"
 
 namespace ashlar::strays {
 
 /// The brick removes the object if it is empty, and otherwise moves it to `directory`. It fails
 /// with EEXIST if the object has a gfid. A brick of GlusterFS or of an earlier release fails too.
 inline constexpr std::uint32_t set_aside_ipc = 0x41535401;
-inline constexpr KeyName parent_key{"ashlar.stray.parent"}, name_key{"ashlar.stray.name"};
-/// Optional: the gfid that the name has on other bricks. If the object is that file and has only
-/// lost its xattrs, the brick also removes its handle.
-inline constexpr KeyName gfid_key{"ashlar.stray.gfid"};
 /// In the brick's .glusterfs.
 inline constexpr const char* directory = "lost+found";
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "core/fops.h"
-#include "protocol/compound_steps.h"
+#include "protocol/compound_keys.h"
 
 namespace ashlar {
 
@@ -20,15 +20,6 @@ template <class F>
 concept EntryWriteOrPut = EntryWrite<F> || std::same_as<F, Put>;
 
 namespace atomic_put {
-
-/// In the reply to SETVOLUME, with the value 1: the brick knows this key in a PUT. protocol/client
-/// repeats that to its parent in each reply that has compound_keys::has_steps.
-///
-/// In a PUT, with the value 1: the name must not exist, and leads to the complete file or to
-/// nothing. The offset is 0 and `xattr` is empty. The xdata is that of a CREATE, and may have the
-/// keys of compound_keys::add_setattr(). A fragment of a dispersed file that is not empty comes
-/// with disperse_keys::write_base.
-inline constexpr KeyName key{"ashlar.atomic-put"};
 
 inline bool is_requested(const Put& op) { return op.xdata.contains(key); }
 

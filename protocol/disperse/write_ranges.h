@@ -12,19 +12,10 @@
 #include <vector>
 
 #include "core/fops.h"
-#include "core/keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 
 namespace ashlar::write_ranges {
-
-/// In the reply to disperse_keys::atomic_writes, with the value 1: the brick accepts `list`.
-inline constexpr KeyName supported{"ashlar.has-write-ranges"};
-/// In an atomic write: the encoded ranges. The payload has their bytes one after another, and the
-/// offset of the request is that of the first range.
-inline constexpr KeyName list{"ashlar.write-ranges"};
-/// In the error of an atomic write, with the value 1: the brick has written some of the data and
-/// could not restore the old bytes, so the fragment does not match its version.
-inline constexpr KeyName not_restored{"ashlar.not-restored"};
 
 inline constexpr std::size_t count_max = 256;
 /// An encoded range is an offset of 8 bytes and a size of 4 bytes, both big-endian.

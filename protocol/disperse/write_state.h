@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "core/keys.h"
+#include "protocol/keys.h"
 #include "protocol/recovery/write_epochs.h"
 #include "protocol/sync_mark.h"
 
@@ -69,14 +69,8 @@ namespace disperse_keys {
 /// The value of `atomic_writes` in the request of a client that reads `write_state`. Other clients
 /// get a sync mark with times that lead them to the same conclusion.
 inline constexpr std::int64_t reads_write_state = 2;
-/// In the reply, beside `sync_mark`: the WriteState. The reply to an atomic write has it too,
-/// unless it is `fresh`.
-inline constexpr KeyName write_state{"ashlar.write-state"};
-/// In an atomic write, with the value 1: the brick refuses the write unless the earlier writes
-/// since the base are `fresh`. The error then has this key too.
-inline constexpr KeyName only_if_fresh{"ashlar.only-if-fresh"};
-/// In the reply, with the value 1: the brick may have lost even changes that it had synced.
-inline constexpr KeyName unknown_losses{"ashlar.unknown-losses"};
+/// Set in `last_targets` if the change came with the promise of `left_behind`.
+inline constexpr std::uint64_t needs_all_targets = std::uint64_t{1} << 32;
 
 }  // namespace disperse_keys
 }  // namespace ashlar

@@ -10,9 +10,8 @@
 #include <optional>
 
 #include "core/fops.h"
-#include "protocol/append_keys.h"
 #include "protocol/disperse/write_ranges.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
 
 namespace ashlar {

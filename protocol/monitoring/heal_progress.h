@@ -6,6 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/keys.h"
+
 namespace ashlar {
 
 struct HealProgress {
@@ -21,8 +23,7 @@ struct HealProgress {
   /// The thin arbiter has the first brick recorded as stale, or with 1 more, the second.
   static constexpr std::uint64_t arbiter_first_stale = 3;
 
-  /// The virtual xattr of a self-heal daemon's root. Its reply has one key for each field.
-  static constexpr std::string_view xattr = "ashlar.heal.progress";
+  static constexpr std::string_view xattr = heal_names::progress;
 };
 
 /// The names of the fields in dictionaries and in JSON.

@@ -5,14 +5,9 @@
 #include <cstdint>
 
 #include "core/dict.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::trace {
-
-/// In a request: the Call::id of a sampled request. It is sent only to a brick whose SETVOLUME
-/// reply has `accepts_context`.
-inline constexpr KeyName context{"ashlar.trace"};
-inline constexpr KeyName accepts_context{"ashlar.accepts-trace"};
 
 /// The name of the report of a finished span (core/report.h).
 inline constexpr char span_report[] = "span";

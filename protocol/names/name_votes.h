@@ -2,13 +2,16 @@
 // xlators/features/name-records/README.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/dict.h"
+#include "core/xlator.h"
 #include "protocol/encoding/fields.h"
+#include "protocol/keys.h"
 
 namespace ashlar::name_votes {
 
@@ -102,24 +105,6 @@ inline constexpr std::uint32_t hello_ipc = 0x414e5601,  ///< Returns a Session.
 inline constexpr std::uint32_t older_clients_ipc = 0x414e5605;
 /// Returns the Progress of each pending change.
 inline constexpr std::uint32_t progress_ipc = 0x414e5606;
-inline constexpr KeyName message_key{"ashlar.names.message"};
-
-/// In a request that changes names: its Change. In the reply: 1 if the brick has a record of it. In
-/// the error: 0 if the brick has rejected it because another client has begun to decide it.
-inline constexpr KeyName change_key{"ashlar.names.change"};
-/// In any request: a list of Decision, ahead of the Notice that has them too.
-inline constexpr KeyName decided_key{"ashlar.names.decided"};
-/// In the error EBUSY: a list of Change. The client decides them, and repeats its request. In a
-/// LOOKUP: the brick answers without waiting for an outcome.
-inline constexpr KeyName undecided_key{"ashlar.names.undecided"};
-/// Accompanies `undecided_key` if the listed changes are still in progress. The client decides one
-/// only if it cannot end otherwise. The value is the ChangeId of the rejected request, or 0.
-inline constexpr KeyName in_progress_key{"ashlar.names.in-progress"};
-/// In a repeated request: the number of such rejections. Each doubles the brick's wait.
-inline constexpr KeyName rejections_key{"ashlar.names.rejections"};
-/// In a notice of protocol/cluster/lag.h: the self-heal daemon is to decide the changes of
-/// `list_ipc` now. Within both processes it travels as the xdata of a CacheInvalidation.
-inline constexpr KeyName decision_due_key{"ashlar.names.decision-due"};
 
 using encoding::Is;
 void fields(auto& io, Is<Session> auto& it) { io(it.log, it.number); }
@@ -159,6 +144,36 @@ template <class Message>
 std::optional<Message> find(const Dict& xdata, KeyName key = message_key) {
   const std::optional<std::string_view> bytes = xdata.get_bytes(key);
   return bytes ? decode<Message>(*bytes) : std::nullopt;
+}
+
+// The name records that keep one of two replicas from serving alone. See
+// docs/internals/two-replicas.md.
+
+/// Returns OpenRecords. The brick also asks the self-heal daemon to end the records that their
+/// owners have left.
+inline constexpr std::uint32_t open_records_ipc = 0x414e5610;
+
+struct OpenRecords {
+  /// The brick has taken part in a ballot, whose outcome the other brick may not know.
+  bool has_promise = false;
+  std::vector<ChangeId> pending;
+};
+
+void fields(auto& io, Is<OpenRecords> auto& it) { io(it.has_promise, it.pending); }
+
+/// A brick of an earlier release counts as having no records. cost  1 request. Suspends.
+inline Result<OpenRecords> ask_for_open_records(Xlator& brick) {
+  Call call;
+  Ipc op{.op = open_records_ipc};
+  const Result<Ipc::Reply> reply = brick.fop(call, op);
+  if (reply) return find<OpenRecords>(reply->xdata).value_or(OpenRecords{});
+  if (reply.error() == Errno::nosys || reply.error() == Errno::opnotsupp) return OpenRecords{};
+  return std::unexpected(reply.error());
+}
+
+/// Removes the changes from `awaited` that are no longer pending.
+inline void keep_pending(std::vector<ChangeId>& awaited, const OpenRecords& now) {
+  std::erase_if(awaited, [&](ChangeId id) { return std::ranges::count(now.pending, id) == 0; });
 }
 
 }  // namespace ashlar::name_votes

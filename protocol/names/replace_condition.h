@@ -7,16 +7,10 @@
 #include <utility>
 
 #include "core/dict.h"
-#include "core/keys.h"
 #include "core/result.h"
+#include "protocol/keys.h"
 
 namespace ashlar::replace_condition {
-
-/// In a RENAME: the gfid that the new name must lead to, or the null gfid if the name must be free.
-/// In the error EEXIST, with the value 1: the condition was false, and nothing has changed.
-/// In the reply to SETVOLUME, with the value 1: the brick evaluates the condition.
-/// In a RENAME or LOOKUP for any other brick, it makes protocol/client fail with EOPNOTSUPP.
-inline constexpr KeyName key{"ashlar.rename-expected"};
 
 /// Returns nothing for a request without the condition.
 inline std::optional<Gfid> expected_in(const Dict& xdata) { return xdata.get_gfid(key); }
@@ -25,12 +19,12 @@ inline std::optional<Gfid> expected_in(const Dict& xdata) { return xdata.get_gfi
 /// object must be looked up again.
 inline std::unexpected<Error> refusal(std::string_view origin) {
   Error error(Errno::exist, origin);
-  error.xdata.set_int(key, 1);
+  error.xdata.set_int(is_refused, 1);
   return std::unexpected(std::move(error));
 }
 
 inline bool is_refusal(const Error& error) {
-  return error == Errno::exist && error.xdata.contains(key);
+  return error == Errno::exist && error.xdata.contains(is_refused);
 }
 
 /// The object that the new name leads to.

@@ -92,3 +92,11 @@ inline bool is_trash_directory(std::string_view entry, const Gfid& gfid) {
 }
 
 }  // namespace ashlar
+
+// How clients, bricks and daemons find the directory of features/trash, whose name can change.
+namespace ashlar::trash {
+
+/// The reserved gfid of the trash directory, which is the same on all bricks.
+inline constexpr Gfid folder_gfid = Gfid::reserved(5);
+
+}  // namespace ashlar::trash

@@ -7,14 +7,13 @@
 #include <cstdint>
 
 #include "core/gfid.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::short_gfid {
 
 /// Asks a brick for the gfid that has the short form in `short_key`. The reply has it in
 /// `gfid_key`, and lacks that key if the brick has no such object.
 inline constexpr std::uint32_t complete_ipc = 0x41464801;
-inline constexpr KeyName short_key{"ashlar.gfid.short"}, gfid_key{"ashlar.gfid.complete"};
 
 inline constexpr unsigned hash_bits = 47;
 /// A mount uses smaller numbers, and those with the highest bit, for its other nodeids.

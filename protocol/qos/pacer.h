@@ -5,19 +5,16 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "core/inode.h"
-#include "core/keys.h"
 #include "core/sync.h"
 #include "core/xlator.h"
+#include "protocol/keys.h"
 
 namespace ashlar::qos {
 
-/// A virtual xattr of a brick's root: the percentage of the time for which background work may run.
-inline constexpr KeyName background_share{"ashlar.background-share"};
 inline constexpr std::uint32_t full_share = 100;
 
 /// Tells one piece of background work when to pause. The work pauses itself, between its steps,

@@ -4,13 +4,10 @@
 #include <string>
 
 #include "core/call.h"
-#include "core/keys.h"
 #include "core/slots.h"
+#include "protocol/keys.h"
 
 namespace ashlar::qos {
-
-/// In the reply to a READ, with the value 1: a limit applies to the caller.
-inline constexpr KeyName limited{"ashlar.qos-limited"};
 
 /// In the slots of a Client, at the index of protocol/server.
 struct Peer final : Slot {

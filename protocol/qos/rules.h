@@ -13,16 +13,12 @@
 #include <string_view>
 #include <vector>
 
-#include "core/keys.h"
 #include "core/options.h"
 #include "core/result.h"
 #include "core/units.h"
+#include "protocol/keys.h"
 
 namespace ashlar::qos {
-
-/// A virtual xattr that protocol/server answers within its process. Each key of the reply is a
-/// Rule::subject(), and its value the rule's counts of requests, bytes and delayed requests.
-inline constexpr KeyName counters{"ashlar.qos-counters"};
 
 struct Rule {
   std::string client;  ///< A numeric address. If it is empty, the rule is for `uid`.

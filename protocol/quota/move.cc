@@ -5,7 +5,7 @@
 #include <ranges>
 #include <vector>
 
-#include "protocol/quota/client_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::quota {
 namespace {
@@ -44,9 +44,9 @@ std::string MoveReport::encode() const {
 
 Result<MoveVerdict> judge_move(std::string_view reports) {
   MoveReport volume;
-  for (const std::string_view copies : split_at(reports, quota_keys::between_parts)) {
+  for (const std::string_view copies : split_at(reports, quota::between_parts)) {
     MoveReport set{.is_exact = false};
-    for (const std::string_view text : split_at(copies, quota_keys::between_copies)) {
+    for (const std::string_view text : split_at(copies, quota::between_copies)) {
       TRY(const MoveReport brick, decode_move_report(text));
       set.is_exact = set.is_exact || brick.is_exact;
       keep_highest(set.growth, brick.growth);

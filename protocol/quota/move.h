@@ -11,6 +11,9 @@
 
 namespace ashlar::quota {
 
+/// A cluster translator joins its children's values of quota_keys::move_xattr with one of these.
+inline constexpr char between_copies = '|', between_parts = '+';
+
 /// What one brick knows about a move. The tables cover the limits on the new directory and above.
 struct MoveReport {
   bool is_exact = true;  ///< False while the brick has not counted the directory that is moved.
@@ -24,7 +27,7 @@ struct MoveReport {
 
 enum class MoveVerdict : std::uint8_t { fits, exceeds, unknown };
 
-/// `reports` are encoded reports, joined as protocol/quota/client_keys.h describes. A set of bricks
+/// `reports` are encoded reports, joined by `between_copies` and `between_parts`. A set of bricks
 /// counts with its highest figures, and the sets are added up.
 /// errors  inval: a report is malformed
 Result<MoveVerdict> judge_move(std::string_view reports);

@@ -7,7 +7,7 @@
 
 #include "core/event.h"
 #include "core/lane.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::clock_jump {
 

@@ -15,6 +15,7 @@
 
 #include "core/brick_xattrs.h"
 #include "core/files.h"
+#include "protocol/keys.h"
 #include "protocol/recovery/write_epochs.h"
 
 namespace ashlar {
@@ -23,8 +24,7 @@ namespace ashlar {
 struct RecoveryRecord {
   /// In the brick's index directory.
   static constexpr const char* file_name = "recovery";
-  /// On that file, and in place of its content while the content cannot be written.
-  static constexpr const char* xattr_name = "trusted.ashlar.recovery";
+  static constexpr const char* xattr_name = recovery_keys::record_xattr;
   static constexpr std::size_t file_bytes = disk_sector_bytes;
   static constexpr int format_version = 1;
 

@@ -4,25 +4,12 @@
 
 #include <cstdint>
 
-#include "core/keys.h"
 #include "core/result.h"
+#include "protocol/keys.h"
 
 namespace ashlar::request_log {
 
-/// In a SETVOLUME request, with the value 1: the client wants its requests to be logged. In the
-/// reply: a number that stays the same for as long as the brick keeps this client's entries.
-inline constexpr KeyName token{"ashlar.request-log"};
-
-/// In an append or a change of names: the brick logs the outcome under this number. The entry
-/// replaces the client's previous one whose number has the same remainder modulo `slots`.
-inline constexpr KeyName number{"ashlar.request-number"};
 inline constexpr std::int64_t slots = 128;
-
-/// A virtual xattr of the root. The GETXATTR carries `number`, and the value is an Outcome.
-inline constexpr KeyName outcome{"ashlar.request-outcome"};
-/// In that reply, for an append that was applied: where it began, and how many bytes it wrote.
-inline constexpr KeyName offset{"ashlar.request-offset"};
-inline constexpr KeyName written{"ashlar.request-written"};
 
 enum class Outcome : std::uint8_t {
   not_applied = 0,  ///< The request did not arrive, or the brick refused it.

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "protocol/keys.h"
+
 namespace ashlar::s3 {
 
 /// Whether the name has 3 to 63 characters from "a-z0-9.-", begins and ends with a letter or digit,
@@ -16,5 +18,8 @@ inline bool is_bucket_name(std::string_view name) {
   if (name.contains("..") || name.contains(".-") || name.contains("-.")) return false;
   return name.find_first_not_of("0123456789.") != name.npos || std::ranges::count(name, '.') != 3;
 }
+
+/// The gateway's own directory in a bucket. No key has this name as a component.
+inline constexpr std::string_view own_directory_name = ".ashlar-s3";
 
 }  // namespace ashlar::s3

@@ -9,7 +9,7 @@
 
 #include "core/dict.h"
 #include "core/gfid.h"
-#include "core/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::locked_objects {
 
@@ -32,11 +32,6 @@ inline bool asks_for_mark(const Dict& xdata) {
   return is_marked(xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()));
 }
 
-/// In SETVOLUME: the client asks to be exempt from the rule that marked objects are read-only. The
-/// brick agrees if the client has the volume's password.
-/// In the reply, with the value 1: the brick enforces that rule and `not_before`.
-inline constexpr KeyName key{"ashlar.locked-objects"};
-
 /// Whether a process with this --process-name needs the exemption, unless it serves a mount.
 inline bool needs_exemption(std::string_view process_name) {
   constexpr std::array<std::string_view, 6> names{"s3",     "glustershd",   "rebalance",
@@ -44,9 +39,6 @@ inline bool needs_exemption(std::string_view process_name) {
   return std::ranges::count(names, process_name) != 0;
 }
 
-/// In any request: a time in seconds since 1970, which the sender believes to have passed. The
-/// brick refuses the request with EPERM if its clock is more than `clock_tolerance_s` before it.
-inline constexpr KeyName not_before{"ashlar.not-before"};
 inline constexpr std::int64_t clock_tolerance_s = 60;
 
 }  // namespace ashlar::locked_objects

@@ -8,19 +8,10 @@
 #include <optional>
 
 #include "core/dict.h"
-#include "core/keys.h"
 #include "core/wire_errno.h"
+#include "protocol/keys.h"
 
 namespace ashlar::relay {
-
-/// In the reply to SETVOLUME, with the value 1: the brick knows the keys below.
-inline constexpr KeyName is_known{"ashlar.accepts-relay"};
-/// In a WRITE: asks whether the brick takes part in this client's relayed writes. In the reply: it
-/// does.
-inline constexpr KeyName offer{"ashlar.relay"};
-/// In a WRITE: the fields of Plan, and the position of the receiving brick in its replica set.
-inline constexpr KeyName token{"ashlar.relay-token"}, holders{"ashlar.relay-holders"},
-    size{"ashlar.relay-size"}, position{"ashlar.relay-position"};
 
 /// The error of a WRITE whose payload the brick could not complete. The write has changed nothing.
 inline constexpr Errno failed = Errno::remote;
@@ -80,3 +71,11 @@ inline std::optional<Request> take_from(Dict& xdata) {
 }
 
 }  // namespace ashlar::relay
+
+// How a brick refuses a stream write that has come too early. See docs/internals/stream-writes.md.
+namespace ashlar::stream_keys {
+
+/// The error of a write with `follows` that must be sent again after the writes before it.
+inline constexpr Errno refused = Errno::spipe;
+
+}  // namespace ashlar::stream_keys

@@ -9,7 +9,6 @@
 
 #include "core/reached.h"
 #include "protocol/brick/client_link.h"
-#include "protocol/names/name_hold.h"
 #include "protocol/snapshot.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"

@@ -5,7 +5,6 @@
 #include <ranges>
 
 #include "core/reached.h"
-#include "protocol/recovery_keys.h"
 #include "tests/sim/tap.h"
 
 namespace ashlar::sim {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "protocol/cluster/superseded.h"
-
 namespace ashlar::sim {
 
 using namespace std::chrono_literals;

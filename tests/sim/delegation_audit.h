@@ -9,10 +9,7 @@
 #include <vector>
 
 #include "core/xlator.h"
-#include "protocol/cluster/attached_acquire.h"
-#include "protocol/cluster/lag.h"
 #include "protocol/delegation.h"
-#include "protocol/listing_keys.h"
 #include "tests/sim/trace.h"
 
 namespace ashlar::sim {
@@ -120,7 +117,7 @@ class DelegationAudit final : public EveryFopXlator<DelegationAudit> {
     if constexpr (requires { op.flock; }) is_exempt |= op.flock.type == Flock::unlock;
     if constexpr (requires { op.basename; }) is_exempt |= op.cmd == EntrylkCmd::unlock;
     // A set that decides about a lagging brick gives the replies to no application and no cache.
-    if constexpr (std::same_as<F, Lookup>) is_exempt |= op.xdata.contains(lag::pending);
+    if constexpr (std::same_as<F, Lookup>) is_exempt |= op.xdata.contains(lag::reads_counters);
     DelegationLedger::Access access{.fop = F::name, .is_change = ashlar::is_change(op)};
     if (const Inode* inode = target_inode(op)) access.objects.push_back(inode->gfid());
     if constexpr (LocFop<F>) access.objects.push_back(op.loc.pargfid());

@@ -6,7 +6,6 @@
 #include "core/xlator.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/rebalance_keys.h"
 #include "protocol/recovery/requests.h"
 
 namespace ashlar::sim {

@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "core/reached.h"
-#include "protocol/names/replace_condition.h"
+#include "protocol/keys.h"
 
 namespace ashlar::sim {
 namespace {

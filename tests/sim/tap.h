@@ -5,10 +5,9 @@
 
 #include "core/reached.h"
 #include "core/xlator.h"
-#include "protocol/compound_steps.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/fops/effects.h"
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 #include "protocol/names/name_votes.h"
 #include "tests/sim/delegation_audit.h"
 #include "tests/sim/process.h"

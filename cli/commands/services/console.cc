@@ -13,7 +13,7 @@
 #include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
-#include "protocol/monitoring/console_operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {
 namespace {

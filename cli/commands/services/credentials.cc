@@ -13,7 +13,7 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "core/units.h"
-#include "protocol/credentials/operations.h"
+#include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "protocol/append_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::gfapi {
 namespace {

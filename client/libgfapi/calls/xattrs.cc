@@ -5,6 +5,7 @@
 
 #include <cstring>
 
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/mount/front/xattr_names.h"
 
 namespace ashlar::gfapi {
@@ -48,7 +49,7 @@ Result<std::string> names_in(const Result<DictReply>& reply) {
   if (!reply) return std::unexpected(reply.error());
   std::string names;
   for (const auto& [key, value] : reply->dict) {
-    if (front::is_internal_name(key.text())) continue;
+    if (xattr_listing::is_hidden(key.text())) continue;
     names += key.text();
     names += '\0';
   }

@@ -1,5 +1,5 @@
 // A gateway whose clock is ahead cannot end a retention, because the bricks check its time.
-#include "protocol/s3/locked_objects.h"
+#include "protocol/keys.h"
 #include "tests/sim/s3/simulated_gateway.h"
 #include "tests/unit/xlators/protocol/s3/text_source.h"
 #include "xlators/protocol/s3/versions/locked_key.h"

@@ -6,7 +6,7 @@
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/store.h"
 #include "protocol/classes/policy.h"
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 #include "volfiles/generate.h"
 
 namespace ashlar::glusterd {

@@ -1,4 +1,4 @@
-"""Every protocol extension is defined once, in protocol/. tests/tidy.py limits the keys that the manual omits."""
+"""Every protocol extension is defined in the table of keys and in the manual. tests/tidy.py limits the other keys."""
 
 import re
 import unittest
@@ -21,6 +21,13 @@ TABLE_OF_OPTIONS += ["ashlar.reconnect-wait", "ashlar.other-hosts"]
 TABLE_OF_OPTIONS += ["ashlar.classes", "ashlar.staying-bricks"]
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
+ROW = re.compile(r'^ASHLAR_(?:KEY|NAME)\([\w:]+,\s+\w+,\s+"(.+)",\s+\w+,\s+(\w+),\s+\w+\)$', re.M)
+# The texts that have a row for each of several meanings, and the number of those rows. Do not add to them.
+SHARED = {"ashlar.atomic-put": 2, "ashlar.changed-since": 2, "ashlar.checkpoint": 2, "ashlar.lag.pending": 2,
+          "ashlar.names.change": 3, "ashlar.place": 2, "ashlar.rename-expected": 3, "ashlar.unverified-since": 2}
+# These headers name options of translators, or declare the keys of one request that stays within a client.
+BESIDE_THE_TABLE = {"protocol/cluster/generation.h", "protocol/cluster/lag.h", "protocol/cluster/unsynced_changes.h",
+                    "protocol/mount/failed_changes.h", "protocol/mount/unwritten.h"}
 
 
 def keys_in(source):
@@ -32,7 +39,7 @@ def definitions():
     files = defaultdict(list)
     for folder in PRODUCT:
         for path in sorted((ROOT / folder).rglob("*")):
-            if path.suffix in (".h", ".cc"):
+            if path.suffix in (".h", ".cc", ".inc"):
                 for key in keys_in(path.read_text(encoding="utf-8")):
                     if folder == "protocol" or key not in TABLE_OF_OPTIONS:
                         files[key].append(str(path.relative_to(ROOT)))
@@ -43,6 +50,8 @@ class Extensions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.files = definitions()
+        cls.table = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "protocol/keys").glob("*.inc"))
+        cls.rows = ROW.findall(cls.table)
         cls.documented = set(re.findall(f"`({NAME})`", PAGE.read_text(encoding="utf-8")))
 
     def test_the_search_finds_keys_but_no_options_or_comments(self):
@@ -62,8 +71,21 @@ class Extensions(unittest.TestCase):
         }
         self.assertEqual(outside, INSTALLED, "define these keys in a header of protocol/")
 
-    def test_no_key_is_defined_twice(self):
-        self.assertEqual({key: files for key, files in self.files.items() if len(files) > 1}, {})
+    def test_keys_are_defined_in_the_table(self):
+        files = {file for files in self.files.values() for file in files if file.startswith("protocol/")}
+        beside = {file for file in files if not file.startswith("protocol/keys/")}
+        self.assertEqual(beside - BESIDE_THE_TABLE, set(), "move these keys to protocol/keys/")
+
+    def test_no_text_gets_another_meaning(self):
+        self.assertEqual({key: len(files) for key, files in self.files.items() if len(files) > 1}, SHARED)
+
+    def test_the_search_finds_every_row(self):
+        self.assertGreater(len(self.rows), 300)
+        self.assertEqual(len(self.rows), len(re.findall("^ASHLAR_", self.table, re.M)))
+
+    def test_the_page_lists_each_key_that_leaves_its_process(self):
+        leaving = {text for text, direction in self.rows if direction != "process" and re.fullmatch(NAME, text)}
+        self.assertEqual(leaving - self.documented, set(), f"update {PAGE.relative_to(ROOT)}")
 
     def test_the_page_lists_only_defined_keys(self):
         self.assertEqual(self.documented - set(self.files), set(), f"update {PAGE.relative_to(ROOT)}")

@@ -22,5 +22,22 @@ TEST(InternalXattrs, LeaveSimilarNamesToApplications) {
     EXPECT_FALSE(is_internal_xattr(name)) << name;
 }
 
+TEST(InternalXattrs, HaveTheTraitsOfEachMatchingPrefix) {
+  using namespace xattr_prefixes;
+  const auto traits_of = [](std::string_view name) {
+    unsigned traits = 0;
+    for (const unsigned trait : {hidden, internal, local, unchecked, required, unjournaled})
+      if (has_trait(name, trait)) traits |= trait;
+    return traits;
+  };
+  constexpr unsigned of_translator = hidden | internal | local | unchecked | required;
+  EXPECT_EQ(traits_of("trusted.glusterfs.mdata"), of_translator);
+  EXPECT_EQ(traits_of("trusted.glusterfs.dht.linkto"), of_translator | unjournaled);
+  EXPECT_EQ(traits_of("trusted.ashlar.found-as"), internal | unchecked | required);
+  EXPECT_EQ(traits_of("trusted.SGI_ACL_FILE"), internal | local);
+  EXPECT_EQ(traits_of("trusted.economy"), 0U);
+  EXPECT_EQ(traits_of("user.trusted.afr.x"), 0U);
+}
+
 }  // namespace
 }  // namespace ashlar

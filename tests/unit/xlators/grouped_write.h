@@ -8,7 +8,6 @@
 
 #include "core/fops.h"
 #include "protocol/disperse/write_ranges.h"
-#include "protocol/disperse_keys.h"
 
 namespace ashlar {
 

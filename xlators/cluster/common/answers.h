@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/fops.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/child_set.h"
 
 namespace ashlar::cluster {

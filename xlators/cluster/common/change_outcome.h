@@ -5,7 +5,6 @@
 
 #include "core/keys.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/entry_keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {

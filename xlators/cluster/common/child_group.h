@@ -12,12 +12,11 @@
 
 #include "core/xlator.h"
 #include "protocol/cluster/directory_sync.h"
-#include "protocol/cluster/file_lock.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/missing_file.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/blocking.h"
-#include "protocol/quota_keys.h"
+#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/answers.h"
 #include "xlators/cluster/common/missed_changes.h"
 
@@ -98,7 +97,7 @@ class ChildGroup {
     bool supports_compound = false;
     /// The brick has confirmed compound_keys::has_steps on this connection.
     bool supports_steps = false;
-    bool supports_put = false;  ///< It has confirmed atomic_put::key together with that.
+    bool supports_put = false;  ///< It has confirmed atomic_put::is_known with that.
     std::uint32_t session = 0;  ///< Grows on each connect and disconnect.
     std::uint32_t reading = 0;  ///< The number of reads in flight.
     Nanos latency{0};           ///< The smoothed latency of reads.

@@ -1,9 +1,7 @@
 // Tracks the state of a group's children, and reports the group's state to its parents.
 #include "xlators/cluster/common/child_status.h"
 
-#include "protocol/cluster/lag.h"
-#include "protocol/cluster/lost_locks.h"
-#include "protocol/names/name_votes.h"
+#include "protocol/keys.h"
 
 namespace ashlar::cluster {
 

@@ -11,9 +11,7 @@
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
-#include "protocol/cluster/grant_report.h"
-#include "protocol/recovery_keys.h"
-#include "protocol/s3/sorted_window.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/listing.h"
 
 namespace ashlar::cluster {
@@ -221,7 +219,7 @@ Result<Readdir::Reply> DirectoryReader::acquire_and_list(Call& call, Readdirp op
 Result<ChildSet> DirectoryReader::find_sources(const Answers<Readdir>& answers,
                                                const Answers<Lookup>& copies, ChildSet good) const {
   const auto entries_on = [&](std::size_t child) {
-    return (*answers[child])->xdata.get_int(delegation::GrantReport::entries_key);
+    return (*answers[child])->xdata.get_int(delegation::entries_key);
   };
   ChildSet verified, covering;
   for (const std::size_t child : succeeded(copies))

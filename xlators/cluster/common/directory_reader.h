@@ -5,7 +5,7 @@
 #include <optional>
 #include <unordered_set>
 
-#include "protocol/listing_keys.h"
+#include "protocol/cluster/listings.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {

@@ -8,7 +8,6 @@
 
 #include "core/keys.h"
 #include "core/report.h"
-#include "protocol/cluster/unreadable_content.h"
 #include "protocol/qos/peer.h"
 
 namespace ashlar::cluster {

@@ -186,7 +186,7 @@ Result<Void> LaggingChildren::check_object(const Gfid& object, ChildSet witnesse
                                            ChildSet lagging) {
   Lookup look{.loc = Loc::of(group_.inodes().intern(object))};
   hooks_.request(look.xdata);
-  look.xdata.set_int(lag::pending, 1);
+  look.xdata.set_int(lag::reads_counters, 1);
   look.xdata.set_int(ashlar::keys::unlinked_lookup, 1);
   for (int looks = 0; looks < looks_max; ++looks) {
     Call call{.pid = pids::translator, .deadline = group_.lane().now() + timeout_};

@@ -4,7 +4,7 @@
 #include <functional>
 #include <map>
 
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 
 namespace ashlar::cluster {

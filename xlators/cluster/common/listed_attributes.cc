@@ -6,7 +6,6 @@
 #include <tuple>
 
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/listed_names.h"
 #include "xlators/cluster/common/directory_reader.h"
 
 namespace ashlar::cluster {

@@ -1,7 +1,7 @@
 // The directory listings of single children that heal works with, and their comparison.
 #pragma once
 
-#include "protocol/listing_keys.h"
+#include "protocol/cluster/listings.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {

@@ -7,9 +7,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "protocol/cluster/locations.h"
-#include "protocol/lock_keys.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/keys.h"
 #include "rpc/codec/xdr.h"
 #include "xlators/cluster/common/group_keys.h"
 

@@ -1,7 +1,6 @@
 // Keeps a setattr that is conditional on the file's mode consistent across children.
 #pragma once
 
-#include "protocol/compound_steps.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/child_group.h"
 

@@ -5,7 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "protocol/quota/client_keys.h"
+#include "protocol/keys.h"
+#include "protocol/quota/move.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {
@@ -39,7 +40,7 @@ Result<DictReply> gather_quota_move(ChildGroup& group, Call& call, const F& op, 
 template <class F>
 Result<DictReply> gather_quota_move(ChildGroup& group, Call& call, const F& op) {
   return gather_quota_move(group, call, op, group.up() & group.quota_deciders(),
-                           quota_keys::between_copies);
+                           quota::between_copies);
 }
 
 }  // namespace ashlar::cluster

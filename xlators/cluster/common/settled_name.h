@@ -7,7 +7,7 @@
 #include <cstddef>
 
 #include "core/xlator.h"
-#include "protocol/cluster/settle_name_key.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {

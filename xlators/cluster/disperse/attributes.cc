@@ -1,6 +1,6 @@
 // Changes attributes and xattrs, and serves the reads that a single brick can answer.
 #include "core/reply_attributes.h"
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/mode_change.h"
 #include "xlators/cluster/disperse/agreement.h"

@@ -1,11 +1,7 @@
 // Reads, writes and truncations of files.
 #include <fcntl.h>
 
-#include "protocol/append_keys.h"
-#include "protocol/brick/worm_keys.h"
-#include "protocol/cluster/linkto_writes.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/disperse/disperse.h"
 

@@ -3,7 +3,6 @@
 
 #include "core/keys.h"
 #include "protocol/encoding/big_endian.h"
-#include "protocol/recovery_keys.h"
 
 namespace ashlar::disperse {
 namespace {

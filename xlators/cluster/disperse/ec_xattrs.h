@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/dict.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::disperse {

@@ -1,9 +1,7 @@
 // Derives a fragment's condition from its sync mark, undo log and length.
 #include "xlators/cluster/disperse/fragment.h"
 
-#include "protocol/disperse/checkpoint.h"
-#include "protocol/disperse_keys.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::disperse {
 namespace {

@@ -1,9 +1,7 @@
 // The bricks of a disperse set: geometry, quorum and capabilities.
 #pragma once
 
-#include "protocol/disperse_keys.h"
-#include "protocol/recovery/peer_counts.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"

@@ -2,8 +2,7 @@
 #include <algorithm>
 #include <map>
 
-#include "protocol/cluster/uncacheable.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/delegation.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/common/identity.h"

@@ -5,7 +5,7 @@
 // Another client that cannot reach these bricks may have changed the object. Only two kinds of
 // callers therefore get such an answer: those that cache it for a second anyway, as the kernel
 // does, and those that look up an absent name while this client holds the directory's lock.
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"

@@ -6,8 +6,6 @@
 #include <functional>
 
 #include "protocol/caller_flags.h"
-#include "protocol/entry_keys.h"
-#include "protocol/recycle.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/last_link.h"

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "protocol/disperse/left_behind.h"
 #include "protocol/sync_mark.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"
 

@@ -9,9 +9,7 @@
 #include "core/check.h"
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/append_keys.h"
-#include "protocol/disperse/left_behind.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 

@@ -3,7 +3,6 @@
 
 #include <array>
 
-#include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/layout/placement.h"

@@ -3,8 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
-#include "protocol/names/found_rename.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/components.h"
 
 namespace ashlar::distribute {

@@ -6,9 +6,7 @@
 #include <algorithm>
 
 #include "core/graph.h"
-#include "protocol/classes/keys.h"
-#include "protocol/cluster/rebalance_progress.h"
-#include "protocol/cluster/retired_source.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {

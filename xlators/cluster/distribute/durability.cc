@@ -6,7 +6,6 @@
 
 #include <algorithm>
 
-#include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 
 namespace ashlar::distribute {

@@ -1,11 +1,9 @@
 // How distribute classifies the errors of its subvolumes.
 #pragma once
 
-#include "core/keys.h"
 #include "core/result.h"
-#include "protocol/cluster/lost_locks.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/gone.h"
+#include "protocol/keys.h"
 
 namespace ashlar::distribute {
 

@@ -1,14 +1,8 @@
 // Dispatches each fop to the component that implements it. A volume with a single subvolume takes
 // a shorter path, because it has nothing to distribute.
-#include "protocol/classes/keys.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/entry_keys.h"
-#include "protocol/lock_keys.h"
-#include "protocol/quota_keys.h"
-#include "protocol/recycle/deletion.h"
-#include "protocol/s3/keys.h"
-#include "protocol/s3/sorted_window.h"
+#include "protocol/recycle.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/check/name_check.h"

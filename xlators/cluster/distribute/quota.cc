@@ -27,7 +27,7 @@ Result<Void> check_quota_move(Xlator& distribute, const Call& caller, const Loc&
   for (const Result<Getxattr::Reply>& answer : answers) {
     is_complete = is_complete && answer;
     if (!answer) continue;
-    if (!reports.empty()) reports += quota_keys::between_parts;
+    if (!reports.empty()) reports += quota::between_parts;
     reports += answer->dict.get_text(quota_keys::move_xattr).value_or("");
   }
   TRY(const quota::MoveVerdict verdict, quota::judge_move(reports));

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/xlator.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::distribute {
 

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "protocol/classes/keys.h"
 #include "protocol/cluster/locations.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/layout/placement.h"

@@ -6,20 +6,15 @@
 
 #include "core/fops.h"
 #include "core/keys.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/lock_keys.h"
 
 namespace ashlar::distribute {
 
 /// Keys of xdata that distribute and bricks know.
 namespace dht_keys {
-inline constexpr KeyName only_if_linkto{"unlink-only-if-dht-linkto-file"};
 inline constexpr KeyName not_while_open{"dont-unlink-for-open-fd"};
 inline constexpr KeyName force_replace{"force-replace"};
 inline constexpr KeyName sync_xattrs{"sync_backend_xattrs"};
-inline constexpr KeyName protect_writes{"trusted.glusterfs.protect.writes"};
-inline constexpr KeyName ignore_quota{"ignore-deem-statfs"};
 inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";
@@ -28,7 +23,6 @@ inline constexpr const char* migrate_domain = file_lock::domain;
 using unlink_keys::copy_domain;
 /// Ashlar only: lets one rebalance process at a time check a layout or fill a target.
 using rebalance_keys::turn_domain;
-inline constexpr KeyName avoid_overwrite{"glusterfs.avoid.overwrite"};
 }  // namespace dht_keys
 
 /// Virtual xattrs of the root, through which glusterd queries and stops a rebalance.

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/cluster/linkto_writes.h"
+#include "protocol/cluster/migration.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/replicate/replicate.h"

@@ -5,7 +5,7 @@
 
 #include "core/process.h"
 #include "core/reached.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 

@@ -4,8 +4,8 @@
 #include <functional>
 #include <vector>
 
-#include "protocol/cluster/agreement.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/delegation.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {

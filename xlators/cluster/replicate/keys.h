@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/keys.h"
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/common/group_keys.h"
 
 namespace ashlar::replicate::keys {

@@ -1,6 +1,5 @@
 // Passes the locks that applications and higher translators request to all children.
 #include "protocol/cluster/lock_delegation.h"
-#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/replicate.h"
 

@@ -1,9 +1,7 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
 #include "core/reached.h"
-#include "protocol/cluster/before_setxattr.h"
-#include "protocol/cluster/uncacheable.h"
-#include "protocol/compound/rmdir_steps.h"
+#include "protocol/delegation.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/replicate/replicate.h"

@@ -5,7 +5,6 @@
 // second anyway, as the kernel does, and those that look up an absent name while this client has
 // locked the whole directory. After several such misses the client lists the directory, and answers
 // further misses itself.
-#include "protocol/lookup_keys.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/replicate/replicate.h"
 

@@ -5,7 +5,6 @@
 #include <chrono>
 
 #include "protocol/caller_flags.h"
-#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 #include "xlators/cluster/replicate/transaction/verdict.h"
 

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "protocol/names/name_votes.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/replicate/changelog.h"
 

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "protocol/cluster/await_changes_key.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/child_status.h"
 #include "xlators/cluster/common/directory_reader.h"
 #include "xlators/cluster/common/directory_removal.h"

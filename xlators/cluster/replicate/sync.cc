@@ -1,7 +1,6 @@
 // fsync and fsyncdir. failed_sync.h explains why a brick that failed is never asked again.
 #include "core/reached.h"
-#include "protocol/cluster/await_changes_key.h"
-#include "protocol/cluster/whole_commit.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

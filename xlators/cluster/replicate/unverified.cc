@@ -3,8 +3,7 @@
 
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
-#include "protocol/recovery/peer_counts.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {

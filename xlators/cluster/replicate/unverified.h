@@ -1,5 +1,5 @@
 // The replicas on bricks that may have lost changes without any blame to show it, as after a power
-// loss (protocol/recovery_keys.h). Readers avoid such replicas by judge_unverified(). Before a
+// loss (protocol/keys/recovery.inc). Readers avoid such replicas by judge_unverified(). Before a
 // client or heal changes an object, blame_unverified() records that judgement as ordinary blame, so
 // that transactions and heal need no rules of their own for it.
 #pragma once

@@ -2,8 +2,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "protocol/append_keys.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
 

@@ -4,10 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "protocol/brick/salvage.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
-#include "protocol/names/replace_condition.h"
+#include "protocol/brick/salvage_requests.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {

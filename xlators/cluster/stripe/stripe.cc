@@ -11,10 +11,9 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
-#include "protocol/cluster/whole_commit.h"
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
-#include "protocol/quota_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/location_xattrs.h"
 #include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/common/quota_move.h"
@@ -239,7 +238,7 @@ Result<DictReply> Stripe::get_xattr(Call& call, F& op) {
   if (cluster::is_location_xattr(op.name_) && op.name_ != lock_keys::lockinfo.text)
     return cluster::gather_locations(group_, call, op, "STRIPE");
   if (cluster::is_quota_move_question(op))
-    return cluster::gather_quota_move(group_, call, op, group_.all(), quota_keys::between_parts);
+    return cluster::gather_quota_move(group_, call, op, group_.all(), quota::between_parts);
   if (op.name_ == locations::holders.text)
     return cluster::gather_holders(group_, call, InodePtr(target_inode(op)), group_.all(),
                                    locations::fragments);

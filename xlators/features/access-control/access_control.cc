@@ -19,7 +19,6 @@
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/effects.h"
 #include "protocol/recycle.h"
 #include "rules.h"

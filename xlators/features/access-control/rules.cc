@@ -9,6 +9,7 @@
 #include "core/fops.h"
 #include "core/keys.h"
 #include "protocol/caller_flags.h"
+#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::acl {
 namespace {
@@ -83,12 +84,8 @@ bool chown_clears_inert_setgid(const Call& call, const Permissions& object, cons
 /// True for `trusted.*` names that belong to applications. Translators keep their own state in that
 /// namespace too, and GlusterFS's clients access it with the identity of the user.
 bool is_trusted_name(std::string_view name) {
-  constexpr std::array<std::string_view, 8> of_translators = {
-      "trusted.glusterfs.",  "trusted.afr.", "trusted.ec.",    "trusted.ashlar.",
-      "trusted.distribute.", "trusted.gfid", "trusted.pgfid.", "trusted.bit-rot."};
   return name.starts_with("trusted.") &&
-         std::ranges::none_of(of_translators,
-                              [name](std::string_view prefix) { return name.starts_with(prefix); });
+         !xattr_prefixes::has_trait(name, xattr_prefixes::unchecked);
 }
 
 Errno check_user_xattr(const Call& call, const Permissions& object, XattrUse use) {

@@ -16,7 +16,6 @@
 
 #include "core/xlator.h"
 #include "protocol/fops/effects.h"
-#include "protocol/quota/client_keys.h"
 #include "xlators/features/accounting/brick_quota.h"
 
 namespace ashlar::quota {

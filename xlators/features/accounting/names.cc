@@ -7,8 +7,6 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/entry_keys.h"
-#include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
 
 namespace ashlar::quota {

@@ -8,8 +8,6 @@
 #include <vector>
 
 #include "protocol/disperse/write_ranges.h"
-#include "protocol/disperse_keys.h"
-#include "protocol/quota_keys.h"
 #include "xlators/features/accounting/accounting.h"
 #include "xlators/features/accounting/holes.h"
 

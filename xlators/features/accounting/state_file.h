@@ -7,7 +7,7 @@
 
 #include "core/result.h"
 #include "protocol/quota.h"
-#include "protocol/quota/saved_count.h"
+#include "protocol/quota_keys.h"
 #include "xlators/features/accounting/ledger.h"
 
 namespace ashlar::quota {

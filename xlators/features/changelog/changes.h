@@ -9,9 +9,9 @@
 
 #include "core/fops.h"
 #include "protocol/caller_flags.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/effects.h"
 #include "protocol/journal.h"
+#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::journal {
 
@@ -29,8 +29,7 @@ inline bool is_refusal(Errno code) {
 
 /// The cluster translators keep their own state in these xattrs. Applications do not see them.
 inline bool is_cluster_xattr(std::string_view name) {
-  return name.starts_with("trusted.afr.") || name.starts_with("trusted.ec.") ||
-         name.starts_with(keys::dht_layout.text);
+  return xattr_prefixes::has_trait(name, xattr_prefixes::unjournaled);
 }
 
 /// Shard keeps the size of a file by adding to an xattr, and reads it by adding zero.

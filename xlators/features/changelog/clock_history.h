@@ -17,7 +17,7 @@
 #include "core/files.h"
 #include "core/log.h"
 #include "core/sync.h"
-#include "protocol/journal/clock_key.h"
+#include "protocol/keys.h"
 
 namespace ashlar::journal {
 

@@ -16,9 +16,6 @@
 #include "lease_file.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/cluster/attached_acquire.h"
-#include "protocol/cluster/lag.h"
-#include "protocol/cluster/superseded.h"
-#include "protocol/listing_keys.h"
 #include "table.h"
 #include "xattr_replies.h"
 
@@ -36,7 +33,7 @@ bool is_exempt(const F& op) {
   else if constexpr (AnyOf<F, Inodelk, Finodelk, Lk>)
     return op.flock.type == Flock::unlock;
   else if constexpr (std::same_as<F, Lookup>)
-    return op.xdata.contains(lag::pending);
+    return op.xdata.contains(lag::reads_counters);
   else
     return AnyOf<F, Flush, Statfs, Ipc>;
 }

@@ -5,11 +5,8 @@
 
 #include <string_view>
 
-#include "protocol/disperse_keys.h"
-#include "protocol/listing_keys.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/names/reserved_names.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::delegation {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/xlator.h"
-#include "protocol/cluster/grant_report.h"
+#include "protocol/cluster/attached_acquire.h"
 #include "table.h"
 
 namespace ashlar::delegation {

@@ -7,8 +7,7 @@
 #include <utility>
 
 #include "protocol/delegation.h"
-#include "protocol/lookup_keys.h"
-#include "protocol/names/xattr_listing.h"
+#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::delegation {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/georep.h"
+#include "protocol/keys.h"
 #include "xlators/features/georep/digests.h"
 
 namespace ashlar::georep {

@@ -66,8 +66,8 @@ Result<Copied> Objects::make_equal(Request request) {
   if (names_.is_incomplete(gfid)) return complete(*source, *target);
   if (last > 0) {
     TRY(const Xattrs present, Xattrs::read(secondary_, *target));
-    if (shards::number_in(present.values, shards::size_xattr) <
-        shards::number_in(xattrs, shards::size_xattr))
+    if (shards::number_in(present.values, shard::sizes_key.text) <
+        shards::number_in(xattrs, shard::sizes_key.text))
       TRY_VOID(complete_shards(gfid, shards::last_block(present.values), last));
   }
   if (!looks_equal(source->stat, *target)) {

@@ -12,9 +12,6 @@
 
 namespace ashlar::georep::shards {
 
-inline constexpr std::string_view block_size_xattr = "trusted.glusterfs.shard.block-size",
-                                  size_xattr = "trusted.glusterfs.shard.file-size",
-                                  reach_xattr = "trusted.glusterfs.shard.reach";
 using shard::directory_gfid;
 using shard::directory_name;
 
@@ -35,8 +32,8 @@ inline std::uint64_t number_in(const Dict& xattrs, std::string_view name) {
 
 /// The last block of the file that has these xattrs; 0 if the file has no shards.
 inline std::uint64_t last_block(const Dict& xattrs) {
-  const std::uint64_t size = number_in(xattrs, size_xattr);
-  const std::uint64_t block_bytes = number_in(xattrs, block_size_xattr);
+  const std::uint64_t size = number_in(xattrs, shard::sizes_key.text);
+  const std::uint64_t block_bytes = number_in(xattrs, shard::block_size_key.text);
   return size == 0 || block_bytes == 0 ? 0 : (size - 1) / block_bytes;
 }
 

@@ -5,8 +5,7 @@
 
 #include <algorithm>
 
-#include "protocol/georep.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::georep {
 namespace {

@@ -8,7 +8,6 @@
 #include <climits>
 #include <utility>
 
-#include "protocol/cluster/await_changes_key.h"
 #include "protocol/names/internal_xattrs.h"
 #include "xlators/features/georep/shards.h"
 
@@ -16,8 +15,8 @@ namespace ashlar::georep {
 namespace {
 
 constexpr std::array<std::string_view, 6> essential_xattrs = {
-    "system.posix_acl_access", "system.posix_acl_default", "trusted.glusterfs.selinux",
-    shards::block_size_xattr,  shards::size_xattr,         shards::reach_xattr};
+    "system.posix_acl_access",  "system.posix_acl_default", "trusted.glusterfs.selinux",
+    shard::block_size_key.text, shard::sizes_key.text,      shard_keys::reach_key.text};
 
 Result<Source> read_source(Site& primary, const Iatt& stat) {
   Source source{.stat = stat};

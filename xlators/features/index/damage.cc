@@ -16,7 +16,7 @@ void Index::notify(Xlator& from, const Event& event) {
   if (clock_jump::is_event(event)) return recovery_.notice_clock_jump(nursery_);
   const std::optional<own_damage::Kind> kind = own_damage::kind_in(event);
   if (!kind) return Xlator::notify(from, event);
-  if (!dirty_.includes(afr_dirty.text)) return;
+  if (!dirty_.includes(keys::afr_dirty.text)) return;
   const Gfid& gfid = std::get<CacheInvalidation>(event).gfid;
   if (kind == own_damage::Kind::failed_sync) ++failed_syncs_[gfid];
   if (unlisted_damage_.emplace(gfid, *kind).second && has_healer_ && !nursery_.is_closing())
@@ -46,12 +46,12 @@ Result<Void> Index::mark_unreadable(const InodePtr& file, IndexedInode& state) {
   const auto add_to_data_word = [&](std::uint64_t count) {
     Call call{.pid = pids::self_heal};
     Xattrop op{.loc = Loc::of(file)};
-    op.dict.set_bytes(afr_dirty, to_big_endian(count, 4) + std::string(8, '\0'));
+    op.dict.set_bytes(keys::afr_dirty, to_big_endian(count, 4) + std::string(8, '\0'));
     return next(call, op);
   };
   TRY(const Xattrop::Reply now, add_to_data_word(0));
   TRY_VOID(add(file->gfid(), dirty_index, state));
-  const std::string_view words = now.dict.get_bytes(afr_dirty).value_or("");
+  const std::string_view words = now.dict.get_bytes(keys::afr_dirty).value_or("");
   if (from_big_endian(words, 4) < own_damage::fault_mark)
     TRY_VOID(add_to_data_word(own_damage::fault_mark));
   return Void{};

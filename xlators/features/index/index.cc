@@ -9,13 +9,9 @@
 
 #include "core/brick_xattrs.h"
 #include "protocol/bitrot.h"
-#include "protocol/brick/late_mark.h"
-#include "protocol/cluster/heal_stamp.h"
 #include "protocol/cluster/lag.h"
-#include "protocol/cluster/whole_commit.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/fops/gone.h"
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 #include "protocol/recovery/requests.h"
 
 namespace ashlar {
@@ -78,7 +74,7 @@ Result<Void> Index::init() {
   TRY_VOID(link_deferred_entries());
   TRY_VOID(recount(pending_index));
   if (!dirty_.empty()) TRY_VOID(recount(dirty_index));
-  if (dirty_.includes(afr_dirty.text)) flag_held_locks();
+  if (dirty_.includes(keys::afr_dirty.text)) flag_held_locks();
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
   const auto report = [this](bool is_synced) {
@@ -138,7 +134,7 @@ void Index::flag_held_locks() {
   for (const Gfid& gfid : *left) {
     Call call{.pid = pids::translator};
     Xattrop mark{.loc = Loc::of(inodes().intern(gfid))};
-    mark.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+    mark.dict.set_bytes(keys::afr_dirty, std::string(one_metadata_change));
     Xattrop op = mark;
     if (const auto flagged = fop(call, op); !flagged) failed.emplace_back(mark, flagged.error());
   }
@@ -361,7 +357,7 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
 /// Whether an xattrop reports an interrupted change of data or attributes. Unlike a pre-op, it has
 /// only the dirty xattr. It adds zero if a pre-op has raised the counter already.
 bool Index::reports_interruption(const Dict& operands) {
-  const std::optional<std::string_view> added = operands.get_bytes(afr_dirty);
+  const std::optional<std::string_view> added = operands.get_bytes(keys::afr_dirty);
   return added && operands.size() == 1 &&
          (*added == one_metadata_change || added->find_first_not_of('\0') == added->npos);
 }
@@ -370,8 +366,8 @@ template <class F>
 Result<DictReply> Index::pass_xattrop(Call& call, F& op, const InodePtr& inode) {
   const auto send = [&] { return track(call, op, inode); };
   if (!op.xdata.erase(late_mark::key) || !inode) return with_recovery_state(op, send);
-  if (op.dict.empty() && dirty_.includes(afr_dirty.text)) {
-    op.dict.set_bytes(afr_dirty, std::string(one_metadata_change));
+  if (op.dict.empty() && dirty_.includes(keys::afr_dirty.text)) {
+    op.dict.set_bytes(keys::afr_dirty, std::string(one_metadata_change));
   } else if (op.dict.empty()) {
     if (!options_.watched64.contains(disperse_keys::dirty.text)) return DictReply{};
     op.flags = XattropFlags::add64;
@@ -402,7 +398,7 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const Dict operands = may_sync ? op.dict : Dict();
   // No unlock follows when features/locks flags the object of a client that has disconnected.
   const bool is_abandoned =
-      call.pid == pids::translator && op.dict.get_bytes(afr_dirty) == one_metadata_change;
+      call.pid == pids::translator && op.dict.get_bytes(keys::afr_dirty) == one_metadata_change;
   const bool is_interrupted = reports_interruption(op.dict);
   Result<DictReply> reply = next(call, op);
   if (!reply) return reply;

@@ -10,8 +10,7 @@
 #include "index_store.h"
 #include "peer_counts.h"
 #include "protocol/brick/own_damage.h"
-#include "protocol/disperse/checkpoint.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "recovery.h"
 #include "watchlist.h"
 #include "xlators/features/index/deferred_entries.h"
@@ -110,7 +109,6 @@ class Index final : public Xlator {
   void dump(StateDump& out) const override;
 
  private:
-  static constexpr KeyName afr_dirty{"trusted.afr.dirty"};
   static constexpr std::string_view one_metadata_change{"\0\0\0\0\0\0\0\1\0\0\0\0", 12};
   static constexpr std::size_t pending_index = 0, dirty_index = 1;
 

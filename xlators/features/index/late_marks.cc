@@ -7,7 +7,6 @@
 #include "core/reached.h"
 #include "index.h"
 #include "protocol/fops/gone.h"
-#include "protocol/index_keys.h"
 
 namespace ashlar {
 namespace {
@@ -22,7 +21,7 @@ bool may_succeed_later(const Error& error) { return !is_gone(error) && error != 
 void Index::postpone_mark(const Xattrop& mark, const Error& cause) {
   if (!may_succeed_later(cause) || nursery_.is_closing()) return;
   const Gfid gfid = mark.loc.gfid();
-  const bool is_of_metadata = mark.dict.get_bytes(afr_dirty) == one_metadata_change;
+  const bool is_of_metadata = mark.dict.get_bytes(keys::afr_dirty) == one_metadata_change;
   std::string content(mark.xdata.get_text(index_keys::entry_create).value_or(""));
   for (const auto& [key, operand] : mark.dict) content += on_disk(operand);
   const bool is_first = late_marks_.empty();

@@ -8,8 +8,8 @@
 #include "core/files.h"
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/record.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar {
 namespace {

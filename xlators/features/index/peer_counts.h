@@ -1,4 +1,4 @@
-// The brick's side of protocol/recovery/peer_counts.h.
+// The brick's side of peer_counts in protocol/recovery/requests.h.
 #pragma once
 
 #include <cstdint>

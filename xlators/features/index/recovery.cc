@@ -9,9 +9,7 @@
 #include "core/reached.h"
 #include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/dead_brick.h"
-#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 
 namespace ashlar {
 namespace {
@@ -131,10 +129,9 @@ void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool h
 /// Returns true when the writes of the earlier epochs have ended. Suspends.
 bool Recovery::announce_epochs() {
   Ipc op{.op = recovery_keys::set_epochs_ipc};
-  op.xdata.set_text(recovery_keys::since, record_.epochs.encode());
-  op.xdata.set_int(recovery_keys::unverified_since,
-                   std::max(record_.checkpoint_s, lane_.wall_time().sec));
-  if (is_stored_) op.xdata.set_int(recovery_keys::checkpoint, 1);
+  op.xdata.set_text(recovery_keys::epochs, record_.epochs.encode());
+  op.xdata.set_int(recovery_keys::mark_time, std::max(record_.checkpoint_s, lane_.wall_time().sec));
+  if (is_stored_) op.xdata.set_int(recovery_keys::is_stored, 1);
   if (record_.is_unverified) op.xdata.set_int(recovery_keys::token, record_.token);
   const Shield shield;
   const Result<Ipc::Reply> told = settings_.ask_storage(op);

@@ -11,7 +11,7 @@
 namespace ashlar {
 
 /// Detects that a brick may have lost acknowledged changes, and answers the requests of
-/// protocol/recovery_keys.h.
+/// protocol/keys/recovery.inc.
 ///
 /// The brick syncs its file system at intervals and records the time as a checkpoint. It becomes
 /// unverified when such a sync reports a write-back error, and when it starts on a new mount of the

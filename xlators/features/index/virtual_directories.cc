@@ -5,7 +5,6 @@
 #include <climits>
 
 #include "index.h"
-#include "protocol/index_keys.h"
 
 namespace ashlar {
 namespace {

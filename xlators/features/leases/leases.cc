@@ -15,7 +15,6 @@
 #include "core/xlator.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/local_file.h"
-#include "protocol/lock_keys.h"
 #include "xlators/features/leases/fop_access.h"
 
 namespace ashlar::leases {

@@ -6,11 +6,8 @@
 // client's lock, and sets the dirty xattr on the locked object. The self-heal daemon then checks
 // the object, and usually finds nothing to repair.
 #include "core/connected_client.h"
-#include "protocol/brick/late_mark.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/lag.h"
-#include "protocol/disperse_keys.h"
-#include "protocol/index_keys.h"
 #include "protocol/snapshot.h"
 #include "xlators/features/locks/locks.h"
 

@@ -3,7 +3,7 @@
 #include <charconv>
 #include <utility>
 
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "xlators/features/locks/clear_command.h"
 #include "xlators/features/locks/locks.h"
 

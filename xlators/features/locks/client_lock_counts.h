@@ -4,7 +4,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "protocol/cluster/file_lock.h"
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/ticket.h"
 
 namespace ashlar::locks {

@@ -9,8 +9,7 @@
 
 #include <mutex>
 
-#include "protocol/inode_keys.h"
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

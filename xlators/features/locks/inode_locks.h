@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "core/inode.h"
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "xlators/features/locks/lock_domain.h"
 #include "xlators/features/locks/posix_locks.h"
 

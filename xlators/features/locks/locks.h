@@ -16,9 +16,6 @@
 
 namespace ashlar::locks {
 
-/// The virtual xattr with which a client transfers the POSIX locks of an fd to a new graph.
-inline constexpr KeyName lockinfo_name{"trusted.glusterfs.lockinfo"};
-
 struct ClearCommand;
 
 inline constexpr KeyName enforce_key{"trusted.glusterfs.enforce-mandatory-lock"};

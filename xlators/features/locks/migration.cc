@@ -39,7 +39,7 @@ Result<DictReply> Locks::get_lockinfo(Fd& fd) {
   TRY(const std::string key, lockinfo_key());
   Dict info;
   info.set_uint(DictKey(key), number);
-  reply.dict.set_bytes(lockinfo_name, serialized(info));
+  reply.dict.set_bytes(lock_keys::lockinfo, serialized(info));
   return reply;
 }
 
@@ -53,7 +53,7 @@ Result<Void> Locks::set_lockinfo(const Call& call, Fd& fd, std::string_view lock
     return raise(Errno::inval,
                  fmt::format("the value of {} is not a dictionary; pass the value that "
                              "was read from the old file descriptor",
-                             lockinfo_name.text));
+                             lock_keys::lockinfo.text));
   TRY(const std::string key, lockinfo_key());
   const auto former = static_cast<std::uint64_t>(info.get_int(key).value_or(0));
   InodeLocks* locks = find_locks(*fd.inode());

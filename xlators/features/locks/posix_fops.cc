@@ -1,8 +1,7 @@
 // features/locks: lk and flush, and the release of POSIX locks when their fd closes.
 #include <sys/stat.h>
 
-#include "protocol/cluster/lock_delegation.h"
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "xlators/features/locks/fd_locks.h"
 #include "xlators/features/locks/locks.h"
 

@@ -6,8 +6,7 @@
 // a reclaimed lock only if its history shows no such holder. A refusal reaches the program only
 // through the locked file, however, and a lock often guards other files. A mount that expects a
 // successor therefore has its locks kept for Locks::keep_time after its connection has ended.
-#include "protocol/cluster/lock_restore.h"
-#include "protocol/mount/lock_resume.h"
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

@@ -4,8 +4,7 @@
 // change at a different point on each brick. So the holder gets a contention notice, and the
 // removal waits.
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
+#include "protocol/lock_keys.h"
 #include "xlators/features/locks/locks.h"
 
 namespace ashlar::locks {

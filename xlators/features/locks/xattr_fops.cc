@@ -19,7 +19,7 @@ Result<Getxattr::Reply> Locks::fop(Call& call, Getxattr& op) {
 
 Result<Fgetxattr::Reply> Locks::fop(Call& call, Fgetxattr& op) {
   if (auto cleared = clear(call, inode_of(op.fd), op.name_, op.xdata)) return *std::move(cleared);
-  if (op.name_ == lockinfo_name.text && op.fd) return get_lockinfo(*op.fd);
+  if (op.name_ == lock_keys::lockinfo.text && op.fd) return get_lockinfo(*op.fd);
   if (has_mandatory_locking() && asks_for_local_file(op))
     return raise(Errno::opnotsupp, "local reads are not possible with mandatory locking");
   return every(call, op);
@@ -39,9 +39,9 @@ Result<Setxattr::Reply> Locks::fop(Call& call, Setxattr& op) {
 
 Result<Fsetxattr::Reply> Locks::fop(Call& call, Fsetxattr& op) {
   if (op.dict.contains(enforce_key)) return set_enforcement(call, op, inode_of(op.fd), true);
-  if (const auto lockinfo = op.dict.get_bytes(lockinfo_name); lockinfo && op.fd) {
+  if (const auto lockinfo = op.dict.get_bytes(lock_keys::lockinfo); lockinfo && op.fd) {
     TRY_VOID(set_lockinfo(call, *op.fd, *lockinfo));
-    op.dict.erase(lockinfo_name);
+    op.dict.erase(lock_keys::lockinfo);
     if (op.dict.empty()) return Fsetxattr::Reply{};
   }
   return every(call, op);

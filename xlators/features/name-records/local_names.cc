@@ -7,11 +7,9 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/brick/held_files.h"
-#include "protocol/brick/late_mark.h"
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/fops/gone.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::name_votes {
 namespace {
@@ -116,7 +114,7 @@ Result<Void> LocalNames::withdraw(Call call, const Effect& effect, const Iatt& o
   } else {
     Unlink op{.loc = loc};
     salvage::exempt(op.xdata);  // no client has seen this name
-    op.xdata.set_int(change_key, 0);
+    op.xdata.set_int(rollback_key, 0);
     TRY_VOID(send_to(graph, std::move(op), std::move(call)));
   }
   return Void{};
@@ -126,7 +124,7 @@ Result<Void> LocalNames::withdraw(Call call, const Effect& effect, const Iatt& o
 Result<Void> LocalNames::restore_file(Call call, const Undo& undo) const {
   const Effect& effect = undo.effect;
   Link link{.from = Loc::of(owner_.inodes().intern(effect.before)), .to = loc_of(effect.name)};
-  if (undo.deleted_mode) link.xdata.set_int(change_key, 0);
+  if (undo.deleted_mode) link.xdata.set_int(rollback_key, 0);
   TRY(const auto linked, unless_gone(send_to(*owner_.children().front(), link, std::move(call))));
   if (linked)
     reached("name records: a removed file is restored");

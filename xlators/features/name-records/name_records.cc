@@ -8,11 +8,9 @@
 #include "core/reached.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
-#include "protocol/cluster/lag.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
-#include "protocol/names/open_records.h"
-#include "protocol/names/trash_directory.h"
+#include "protocol/names/name_votes.h"
 #include "xlators/features/name-records/record_table.h"
 #include "xlators/features/name-records/snapshot_hold.h"
 
@@ -344,7 +342,7 @@ std::unexpected<Error> NameRecords::in_progress(const Request& request,
 
 std::unexpected<Error> NameRecords::too_late() const {
   auto refusal = raise(Errno::again, "another client has begun to decide this change of names");
-  refusal.error().xdata.set_int(change_key, 0);
+  refusal.error().xdata.set_int(verdict_key, 0);
   return refusal;
 }
 
@@ -400,7 +398,7 @@ Result<typename F::Reply> NameRecords::change(const Request& request, F& op) {
   const bool has_changed = is_certain || names_.shows(effect).value_or(true);
   const bool is_done = table_.end(record, has_changed);
   if (has_changed && !is_done) return too_late();
-  if (is_done) (reply ? reply->xdata : reply.error().xdata).set_int(change_key, 1);
+  if (is_done) (reply ? reply->xdata : reply.error().xdata).set_int(verdict_key, 1);
   return reply;
 }
 
@@ -426,7 +424,8 @@ Result<typename F::Reply> NameRecords::change_attributes(const Request& request,
 Result<Lookup::Reply> NameRecords::serve(const Request& request, Lookup& op) {
   Call& call = request.call;
   // The outcome may be waiting for the lagging brick that this lookup lets its client leave.
-  if (op.xdata.contains(lag::pending) || op.xdata.erase(undecided_key)) return next(call, op);
+  if (op.xdata.contains(lag::reads_counters) || op.xdata.erase(undecided_key))
+    return next(call, op);
   const std::optional<Name> wanted =
       op.loc.is_named() ? std::optional(name_of(op.loc)) : std::nullopt;
   const Access access = wanted ? Access::to_names : Access::to_object;

@@ -8,7 +8,6 @@
 #include <ranges>
 #include <string>
 
-#include "protocol/names/name_hold.h"
 #include "protocol/snapshot.h"
 #include "xlators/features/name-records/record_table.h"
 

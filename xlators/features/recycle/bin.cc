@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
 
 namespace ashlar::recycle {

@@ -13,7 +13,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/delegation.h"
 #include "protocol/names/internal_xattrs.h"
-#include "protocol/recycle/restore.h"
+#include "protocol/recycle.h"
 
 namespace ashlar::recycle {
 namespace {

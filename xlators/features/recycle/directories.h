@@ -5,7 +5,7 @@
 
 #include "bin.h"
 #include "core/xlator.h"
-#include "protocol/recycle.h"
+#include "protocol/keys.h"
 
 namespace ashlar::recycle {
 

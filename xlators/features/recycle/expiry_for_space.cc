@@ -67,17 +67,17 @@ Result<Iatt> Expiry::stat_at(Xlator& xlator, const Loc& name) {
 
 /// What the shards of a file, other than its first block, occupy on the subvolume.
 Result<Expiry::Share> Expiry::share_of_shards(const Subvolume& subvolume, const Loc& name) {
-  constexpr KeyName block_size_xattr{"trusted.glusterfs.shard.block-size"};
   constexpr std::uint64_t lookups_max = 256;
   Xlator& shard = *owner_.children().front();
   if (shard.type() != "features/shard") return Share{};
   TRY(const Iatt file, stat_at(shard, name));
   if (file.size == 0) return Share{};
   Lookup look{.loc = name};
-  look.xdata.set_int(block_size_xattr, 0);
+  look.xdata.set_int(shard::block_size_key, 0);
   TRY(const auto first, FileClient::below(shard, bin_.own_call()).find(std::move(look)));
   if (!first) return Share{};
-  const auto block_bytes = from_big_endian(first->xdata.get_bytes(block_size_xattr).value_or(""));
+  const auto block_bytes =
+      from_big_endian(first->xdata.get_bytes(shard::block_size_key).value_or(""));
   const std::uint64_t count = block_bytes == 0 ? 0 : (file.size - 1) / block_bytes;
   if (count > lookups_max) {  // so many shards are spread evenly
     const std::uint64_t bytes = file.blocks * 512 / subvolumes_below(owner_).size();

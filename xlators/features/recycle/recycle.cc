@@ -31,11 +31,7 @@
 #include "original_mtime.h"
 #include "paths.h"
 #include "protocol/delegation.h"
-#include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/recycle/deletion.h"
-#include "protocol/recycle/restore.h"
-#include "protocol/s3/keys.h"
 #include "subvolumes.h"
 
 namespace ashlar::recycle {

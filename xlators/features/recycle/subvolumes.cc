@@ -7,7 +7,7 @@
 #include <string>
 
 #include "core/graph.h"
-#include "protocol/quota_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::recycle {
 namespace {

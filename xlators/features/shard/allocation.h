@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "core/fops.h"
-#include "protocol/brick/late_blocks.h"
+#include "protocol/keys.h"
 
 namespace ashlar::shard {
 

@@ -5,7 +5,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/locations.h"
-#include "protocol/cluster/uncacheable.h"
+#include "protocol/delegation.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {

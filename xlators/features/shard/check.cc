@@ -9,8 +9,6 @@
 #include <map>
 
 #include "protocol/cluster/unsynced_changes.h"
-#include "protocol/lookup_keys.h"
-#include "protocol/names/trash_directory.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"

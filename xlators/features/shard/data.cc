@@ -4,11 +4,8 @@
 #include <mutex>
 #include <shared_mutex>
 
-#include "protocol/append_keys.h"
-#include "protocol/brick/worm_keys.h"
-#include "protocol/cluster/uncacheable.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/delegation.h"
+#include "protocol/inode_keys.h"
 #include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"

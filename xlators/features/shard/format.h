@@ -10,7 +10,6 @@
 #include "core/gfid.h"
 #include "core/keys.h"
 #include "protocol/cluster/shard_directory.h"
-#include "protocol/cluster/shard_sizes.h"
 #include "protocol/inode_keys.h"
 
 namespace ashlar::shard {

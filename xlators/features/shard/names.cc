@@ -1,10 +1,8 @@
 // Namespace fops: lookup, stat, listing, create, open, unlink and rename.
 #include <algorithm>
 
-#include "protocol/cluster/uncacheable.h"
 #include "protocol/delegation.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
 #include "protocol/s3/locked_objects.h"
 #include "xlators/features/shard/shard.h"
 

@@ -3,10 +3,8 @@
 
 #include <algorithm>
 
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/settle_name_key.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/names/replace_condition.h"
 
 namespace ashlar::shard {

@@ -7,9 +7,7 @@
 #include <mutex>
 
 #include "core/invariant.h"
-#include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
-#include "protocol/quota/client_keys.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/store.h"
 

@@ -5,7 +5,6 @@
 #include <mutex>
 
 #include "core/invariant.h"
-#include "protocol/names/trash_directory.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
 

@@ -7,12 +7,8 @@
 #include <charconv>
 
 #include "core/invariant.h"
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
-#include "protocol/classes/keys.h"
-#include "protocol/delegation.h"
-#include "protocol/entry_keys.h"
-#include "protocol/lookup_keys.h"
 #include "xlators/features/shard/allocation.h"
 
 namespace ashlar::shard {

@@ -10,8 +10,6 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/unsynced_changes.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {

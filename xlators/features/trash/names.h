@@ -7,7 +7,7 @@
 
 #include "core/gfid.h"
 #include "core/iatt.h"
-#include "protocol/names/trash_directory.h"
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar::trash {
 

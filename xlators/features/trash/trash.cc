@@ -10,9 +10,7 @@
 #include "core/reached.h"
 #include "names.h"
 #include "protocol/encoding/big_endian.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/gone.h"
-#include "protocol/names/name_votes.h"
 #include "protocol/names/replace_condition.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/recycle.h"
@@ -49,7 +47,7 @@ Call own_call(const Call& call) {
 
 /// features/name-records removes this key from the requests of clients, and adds it to its own.
 bool is_rollback(const Call& call, const Dict& xdata) {
-  return call.pid == pids::self_heal && xdata.get_int(name_votes::change_key) == 0;
+  return call.pid == pids::self_heal && xdata.get_int(name_votes::rollback_key) == 0;
 }
 
 }  // namespace
@@ -306,11 +304,11 @@ namespace {
 /// Whether the brick has only a fragment, a stripe's piece or the first shard of the file. A copy
 /// of that would be unreadable, or would pass for the whole file.
 bool is_part_of_file(const Iatt& stat, const Dict& xattrs) {
-  const std::string_view sizes = xattrs.get_bytes("trusted.glusterfs.shard.file-size").value_or("");
+  const std::string_view sizes = xattrs.get_bytes(shard::sizes_key).value_or("");
   const std::uint64_t length = from_big_endian(sizes);
   return length > stat.size || std::ranges::any_of(xattrs, [](const Dict::Entry& xattr) {
            const std::string_view name = xattr.first.text();
-           return name == "trusted.ec.size" ||
+           return name == disperse_keys::size.text ||
                   (name.starts_with("trusted.") && name.ends_with(".stripe-count"));
          });
 }

@@ -9,7 +9,6 @@
 // source    docs/internals/brick-xattrs.md
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
-#include "protocol/compound_steps.h"
 #include "protocol/fops/slow_clock.h"
 
 namespace ashlar {

@@ -10,11 +10,9 @@
 #include <utility>
 
 #include "core/xlator.h"
-#include "protocol/brick/worm_keys.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/effects.h"
 #include "protocol/recycle.h"
 #include "xlators/features/worm/retention.h"

@@ -11,7 +11,6 @@
 #include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"
-#include "protocol/mount/lock_resume.h"
 #include "protocol/mount/unwritten.h"
 
 namespace ashlar::front {

@@ -12,10 +12,6 @@ namespace ashlar::front {
 /// True for the two xattrs that hold a POSIX ACL in the kernel's format.
 bool is_acl_name(std::string_view name);
 
-/// True for the internal xattrs of bricks and cluster translators. Bricks list them, and clients
-/// remove them from the list.
-bool is_internal_name(std::string_view name);
-
 /// errors  perm: no application may set or remove this xattr, not even as root
 Result<Void> check_changeable(std::string_view name);
 

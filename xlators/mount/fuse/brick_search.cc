@@ -11,7 +11,6 @@
 
 #include "core/sync.h"
 #include "protocol/fops/gone.h"
-#include "protocol/listing_keys.h"
 #include "protocol/names/short_gfid.h"
 
 namespace ashlar::fuse {

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "protocol/caller_flags.h"
-#include "protocol/content_keys.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/permissions.h"
 #include "requested_xattrs.h"

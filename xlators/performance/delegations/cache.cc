@@ -6,7 +6,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "protocol/cluster/uncacheable.h"
+#include "protocol/delegation.h"
 
 namespace ashlar::delegation {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "activity.h"
 #include "core/statedump.h"
-#include "protocol/names/xattr_listing.h"
+#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::delegation {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/cluster/agreement.h"
+#include "protocol/delegation.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::delegation {

@@ -13,9 +13,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
-#include "protocol/cluster/uncacheable.h"
-#include "protocol/listing_keys.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/delegation.h"
 
 namespace ashlar::delegation {
 namespace {

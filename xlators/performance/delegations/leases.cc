@@ -5,9 +5,7 @@
 #include <utility>
 
 #include "core/graph.h"
-#include "protocol/cluster/attached_acquire.h"
-#include "protocol/cluster/grant_report.h"
-#include "protocol/cluster/superseded.h"
+#include "protocol/keys.h"
 
 namespace ashlar::delegation {
 namespace {

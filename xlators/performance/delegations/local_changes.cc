@@ -8,8 +8,8 @@
 
 #include "core/reached.h"
 #include "protocol/fops/slow_clock.h"
+#include "protocol/keys.h"
 #include "protocol/permissions.h"
-#include "protocol/quota/client_keys.h"
 
 namespace ashlar::delegation {
 namespace {

@@ -5,8 +5,7 @@
 
 #include "cache.h"
 #include "directories.h"
-#include "protocol/cluster/uncacheable.h"
-#include "protocol/compound_steps.h"
+#include "protocol/delegation.h"
 
 namespace ashlar::delegation {
 

@@ -11,8 +11,6 @@
 #include "leases.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
 
 namespace ashlar::delegation {
 namespace {

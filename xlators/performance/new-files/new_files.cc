@@ -20,8 +20,7 @@
 #include <vector>
 
 #include "core/xlator.h"
-#include "protocol/compound_steps.h"
-#include "protocol/quota/client_keys.h"
+#include "protocol/compound_keys.h"
 #include "xlators/performance/new-files/new_file.h"
 
 namespace ashlar::new_files {

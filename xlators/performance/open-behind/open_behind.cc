@@ -22,7 +22,6 @@
 #include "core/xlator.h"
 #include "late_open.h"
 #include "protocol/fops/effects.h"
-#include "protocol/inode_keys.h"
 
 namespace ashlar {
 

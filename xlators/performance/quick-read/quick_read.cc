@@ -16,8 +16,6 @@
 #include "name_hints.h"
 #include "protocol/fops/effects.h"
 #include "protocol/fops/gone.h"
-#include "protocol/inode_keys.h"
-#include "protocol/lookup_keys.h"
 
 namespace ashlar {
 namespace {

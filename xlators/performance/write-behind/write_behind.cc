@@ -18,11 +18,8 @@
 
 #include "core/reached.h"
 #include "core/xlator.h"
-#include "protocol/append_keys.h"
 #include "protocol/cluster/locations.h"
-#include "protocol/compound/sync_keys.h"
 #include "protocol/mount/unwritten.h"
-#include "protocol/quota/client_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
 
 namespace ashlar::write_behind {

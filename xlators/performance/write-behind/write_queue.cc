@@ -4,9 +4,8 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/append_keys.h"
+#include "protocol/inode_keys.h"
 #include "protocol/monitoring/trace.h"
-#include "protocol/streams/keys.h"
 
 namespace ashlar::write_behind {
 namespace {

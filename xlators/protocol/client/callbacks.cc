@@ -1,6 +1,5 @@
 // Turns the brick's callbacks into events for the translators above.
-#include "protocol/cluster/lock_delegation.h"
-#include "protocol/cluster/retired_source.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -233,7 +233,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   bool is_fenced_ = false;
   bool accepts_groups_ = false;   ///< The brick reads groups from xdata, see protocol/all_groups.h.
   bool accepts_traces_ = false;   ///< See protocol/monitoring/trace.h.
-  bool accepts_follows_ = false;  ///< See protocol/streams/keys.h.
+  bool accepts_follows_ = false;  ///< See stream_keys::accepts_follows.
   bool knows_clones_ = false;     ///< See protocol/cluster/clones.h.
   bool checks_replace_ = false;   ///< See protocol/names/replace_condition.h.
   bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.

@@ -3,19 +3,7 @@
 #include <ranges>
 
 #include "core/process.h"
-#include "protocol/brick/place_key.h"
-#include "protocol/caller_flags.h"
-#include "protocol/cluster/clones.h"
-#include "protocol/cluster/late_clients.h"
-#include "protocol/compound/atomic_put.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/handshake_keys.h"
-#include "protocol/monitoring/trace.h"
-#include "protocol/names/replace_condition.h"
-#include "protocol/record_checksum_keys.h"
-#include "protocol/s3/locked_objects.h"
-#include "protocol/streams/keys.h"
-#include "protocol/streams/relay.h"
+#include "protocol/cluster/generation.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -381,7 +369,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   const std::string text(dict.get_text("ERROR").value_or("no reason given"));
   if (reply.op_ret < 0) {
     lag_.handshake_refused(dict);
-    if (dict.contains(handshake_keys::place)) return fail(Errno::inval, "volfile", text);
+    if (dict.contains(handshake_keys::is_misplaced)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
     if (admission::is_refusal(code)) return std::unexpected(refused(code));
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
@@ -397,8 +385,8 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   reports_reopening_ = dict.get_int(handshake_keys::reopens) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
   accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
-  has_atomic_put_ = dict.get_int(atomic_put::key) == 1;
-  checks_replace_ = dict.get_int(replace_condition::key) == 1;
+  has_atomic_put_ = dict.get_int(atomic_put::is_known) == 1;
+  checks_replace_ = dict.get_int(replace_condition::is_known) == 1;
   protects_locked_objects_ = dict.get_int(locked_objects::key) == 1;
   accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
   accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;

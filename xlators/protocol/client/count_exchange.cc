@@ -5,7 +5,7 @@
 #include <array>
 #include <memory>
 
-#include "protocol/recovery/peer_counts.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

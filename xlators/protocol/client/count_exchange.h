@@ -1,4 +1,4 @@
-// The client's side of protocol/recovery/peer_counts.h.
+// The client's side of peer_counts in protocol/recovery/requests.h.
 #pragma once
 
 #include <functional>

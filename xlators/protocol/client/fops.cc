@@ -6,21 +6,14 @@
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/lock_delegation.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/cluster/shard_sizes.h"
 #include "protocol/cluster/unsynced_changes.h"
-#include "protocol/compound/file_end.h"
-#include "protocol/compound_keys.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/blocking.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
-#include "protocol/mount/mapped_writes.h"
-#include "protocol/names/replace_condition.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "protocol/s3/locked_objects.h"
-#include "protocol/streams/keys.h"
 #include "protocol/streams/relay.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/lost_reply.h"
@@ -520,7 +513,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
       known->has_offer = reply.xdata.erase(lock_delegation::offer);
   } else if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk>) {
     if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
-      reply.xdata.set_int(atomic_put::key, 1);
+      reply.xdata.set_int(atomic_put::is_known, 1);
   } else if constexpr (std::same_as<F, Put>) {
     if (!op.data.empty()) unsynced_.record_change(inodes().intern(reply.stat));
   } else if constexpr (std::same_as<F, Fxattrop>) {

@@ -5,7 +5,7 @@
 
 #include "core/reached.h"
 #include "core/report.h"
-#include "protocol/names/name_votes.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -12,7 +12,6 @@
 
 #include "core/fops.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/compound/sync_keys.h"
 
 namespace ashlar::client {
 

@@ -10,7 +10,6 @@
 #include "core/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
-#include "protocol/mount/mapped_writes.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/reached.h"
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"
 

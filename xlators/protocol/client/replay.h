@@ -3,9 +3,8 @@
 #pragma once
 
 #include "core/fops.h"
-#include "protocol/append_keys.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/recycle.h"
+#include "protocol/inode_keys.h"
 
 namespace ashlar::client {
 

@@ -3,9 +3,7 @@
 
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/cluster/unsynced_age_key.h"
 #include "protocol/cluster/unsynced_changes.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {

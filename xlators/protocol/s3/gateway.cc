@@ -10,7 +10,7 @@
 #include "core/files.h"
 #include "core/units.h"
 #include "core/xlator.h"
-#include "protocol/s3/bucket_settings.h"
+#include "protocol/s3/status.h"
 #include "xlators/protocol/s3/lifecycle/scheduler.h"
 #include "xlators/protocol/s3/server.h"
 #include "xlators/protocol/s3/text/encoding.h"

@@ -11,10 +11,9 @@
 
 #include "core/graph.h"
 #include "core/log.h"
-#include "protocol/brick/late_mark.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/late_clients.h"
 #include "protocol/fops/gone.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::server {
 namespace {

@@ -7,7 +7,6 @@
 #include "core/xlator.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/caller_flags.h"
-#include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
 
 namespace ashlar::server {

@@ -1,4 +1,4 @@
-// The brick's side of protocol/compound_steps.h: a lock before a fop, an FSETATTR after a write,
+// The brick's side of protocol/compound_keys.h: a lock before a fop, an FSETATTR after a write,
 // and the end of a new file. Each step is an ordinary fop of the client that enters the brick's
 // graph at the top.
 #pragma once
@@ -11,9 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "protocol/compound/file_end.h"
-#include "protocol/compound_steps.h"
-#include "protocol/inode_keys.h"
+#include "protocol/compound_keys.h"
 #include "xlators/protocol/server/compound.h"
 
 namespace ashlar::server {
@@ -118,7 +116,7 @@ inline Result<Write::Reply> run_with_setattr(Xlator& brick, Call& call, Write& o
   return reply;
 }
 
-/// Runs the steps of protocol/compound/file_end.h after the FXATTROP and its unlock. If the reply
+/// Runs `unlock_second` and `then_release` after the FXATTROP and its unlock. If the reply
 /// then has compound_keys::then_release, the caller must close the descriptor. Suspends.
 inline void end_new_file(Xlator& brick, const Call& call, const Fxattrop& op, Dict& reply) {
   if (!reply.contains(compound_keys::unlock)) return;

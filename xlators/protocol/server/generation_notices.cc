@@ -3,7 +3,7 @@
 #include <ranges>
 #include <set>
 
-#include "protocol/cluster/late_clients.h"
+#include "protocol/cluster/generation.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {

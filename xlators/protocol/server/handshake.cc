@@ -5,21 +5,6 @@
 
 #include "core/process.h"
 #include "core/report.h"
-#include "protocol/brick/place_key.h"
-#include "protocol/caller_flags.h"
-#include "protocol/cluster/clones.h"
-#include "protocol/cluster/late_clients.h"
-#include "protocol/compound/atomic_put.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/handshake_keys.h"
-#include "protocol/monitoring/trace.h"
-#include "protocol/mount/epoch_keys.h"
-#include "protocol/names/name_votes.h"
-#include "protocol/names/replace_condition.h"
-#include "protocol/record_checksum_keys.h"
-#include "protocol/recovery/peer_counts.h"
-#include "protocol/s3/locked_objects.h"
-#include "protocol/streams/keys.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/session_link.h"
 
@@ -78,8 +63,8 @@ void announce_extensions(Dict& answer) {
   answer.set_int(stream_keys::accepts_follows, 1);
   answer.set_int(clones::is_known, 1);
   answer.set_int(relay::is_known, 1);
-  answer.set_int(replace_condition::key, 1);
-  answer.set_int(atomic_put::key, 1);
+  answer.set_int(replace_condition::is_known, 1);
+  answer.set_int(atomic_put::is_known, 1);
   answer.set_int(peer_counts::is_known, 1);
   answer.set_int(locked_objects::key, 1);
 }
@@ -189,7 +174,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   }
   TRY_VOID(await_new_replicas(dict));
   if (Result<Void> placed = check_place(*session); !placed) {
-    answer.set_int(handshake_keys::place, 1);
+    answer.set_int(handshake_keys::is_misplaced, 1);
     return placed;
   }
   if (dict.contains(lag::may_refuse) && dict.contains(lag::heal_due)) stall_watch_.await_recovery();

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "core/xlator.h"
-#include "protocol/listing_keys.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/server/session.h"
 
 namespace ashlar::server {

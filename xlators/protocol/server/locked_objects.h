@@ -2,7 +2,6 @@
 #pragma once
 
 #include "core/xlator.h"
-#include "protocol/compound/rmdir_steps.h"
 #include "protocol/fops/gone.h"
 #include "protocol/s3/bucket_name.h"
 #include "protocol/s3/locked_objects.h"

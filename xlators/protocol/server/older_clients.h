@@ -7,7 +7,6 @@
 
 #include "core/fops.h"
 #include "protocol/caller_flags.h"
-#include "protocol/entry_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/protocol/server/session.h"
 

@@ -3,39 +3,25 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
-
 #include "core/call.h"
 #include "core/lease.h"
 #include "core/xlator.h"
 #include "protocol/brick/ipc_requests.h"
-#include "protocol/caller_flags.h"
-#include "protocol/cluster/lock_delegation.h"
-#include "protocol/compound/rmdir_steps.h"
 #include "protocol/compound_keys.h"
-#include "protocol/delegation.h"
 #include "protocol/fops/effects.h"
-#include "protocol/monitoring/trace.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys/rows.h"
 
 namespace ashlar::server {
 
 /// Whether an XATTROP only reads. Many keys of its xdata are commands, so Ashlar's own keys pass
-/// only if they are known to be questions.
+/// only if their row in the table of keys allows it.
 inline bool only_reads_counters(XattropFlags type, const Dict& counters, const Dict& xdata) {
-  static constexpr KeyName questions[] = {
-      disperse_keys::atomic_writes, recovery_keys::unverified_since,
-      recovery_keys::token,         recovery_keys::skip_sync,
-      compound_keys::unlock,        compound_keys::unlock_start,
-      compound_keys::deferrable,    lost_writes::loss_key,
-      caller_keys::groups,          trace::context,
-      name_votes::decided_key,      name_votes::rejections_key};
   for (const auto& [key, operand] : counters)
     if (changes_value(type, operand)) return false;
   for (const auto& [key, value] : xdata) {
     const std::string_view name = key.text();
     const bool may_command = name.starts_with("ashlar") || name.starts_with("glusterfs.xattrop-");
-    if (may_command && std::ranges::count(questions, name, &KeyName::text) == 0) return false;
+    if (may_command && !key_table::is_for_read_only(name)) return false;
   }
   return type == XattropFlags::add32 || type == XattropFlags::add64;
 }

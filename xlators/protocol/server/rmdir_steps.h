@@ -1,4 +1,4 @@
-// The brick's side of protocol/compound/rmdir_steps.h: the lock that a LOOKUP takes on a directory,
+// The brick's side of before_rmdir and then_unlock: the lock that a LOOKUP takes on a directory,
 // and that its RMDIR releases.
 #pragma once
 
@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "protocol/compound/rmdir_steps.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/server/compound_steps.h"
 
 namespace ashlar::server {

@@ -1,4 +1,4 @@
-// Refuses new files on a brick whose removal is being committed; see protocol/cluster/seal.h.
+// Refuses new files on a brick whose removal is being committed; see seal::set_ipc.
 #pragma once
 
 #include "core/fops.h"

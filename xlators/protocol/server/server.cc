@@ -5,11 +5,7 @@
 
 #include "core/process.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/retired_source.h"
-#include "protocol/cluster/seal.h"
-#include "protocol/cluster/thin_arbiter_report.h"
-#include "protocol/handshake_keys.h"
-#include "protocol/names/name_votes.h"
+#include "protocol/cluster/thin_arbiter_link.h"
 
 namespace ashlar::server {
 namespace {
@@ -437,7 +433,7 @@ std::vector<ConnectedClient> Server::connected_clients() const {
       if (const FdPtr fd = session->fds.find(signed_number))
         client.fds.push_back({.number = signed_number, .pid = fd->pid(), .flags = fd->flags()});
     }
-    if (session->is_reopening) client.calls.push_back({.fop = handshake_keys::reopening_call});
+    if (session->is_reopening) client.calls.push_back({.fop = reopening_call});
     if (session->lacks_thin_arbiter)
       client.calls.push_back({.fop = thin_arbiter_report::connecting_call});
     for (const CallInProgress* at = session->calls; at; at = at->next()) {

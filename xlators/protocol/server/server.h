@@ -11,7 +11,7 @@
 #include "core/graph.h"
 #include "core/xlator.h"
 #include "protocol/brick/path_heal.h"
-#include "protocol/cluster/generation.h"
+#include "protocol/keys.h"
 #include "rpc/server.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/options.h"

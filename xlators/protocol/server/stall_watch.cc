@@ -2,7 +2,6 @@
 #include "xlators/protocol/server/stall_watch.h"
 
 #include "protocol/cluster/lag.h"
-#include "protocol/names/name_votes.h"
 #include "rpc/client.h"
 #include "rpc/codec/messages.h"
 #include "xlators/protocol/server/session.h"

@@ -8,7 +8,7 @@
 
 #include "core/fops.h"
 #include "core/sync.h"
-#include "protocol/streams/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::server {
 

@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 
-#include "protocol/brick/late_blocks.h"
 #include "protocol/fops/effects.h"
 #include "protocol/recovery/clock_jump.h"
 #include "xlators/storage/posix/entry/reserved_name.h"

@@ -8,7 +8,7 @@
 #include "core/files.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/compound_keys.h"
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 #include "rpc/tls/authority.h"
 #include "tests/lib/places.h"
 #include "tests/unit/xlators/protocol/pair.h"

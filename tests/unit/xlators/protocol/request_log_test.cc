@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <map>
 
-#include "protocol/append_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/protocol/pair.h"
 
 namespace ashlar {

@@ -9,7 +9,6 @@
 #include <string>
 
 #include "protocol/delegation.h"
-#include "protocol/qos/peer.h"
 #include "protocol/qos/rules.h"
 #include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/protocol/pair.h"

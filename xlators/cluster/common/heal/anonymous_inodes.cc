@@ -6,7 +6,6 @@
 #include "core/keys.h"
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 

@@ -5,7 +5,6 @@
 #include "protocol/brick/deleted_survey.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 
 namespace ashlar::cluster {

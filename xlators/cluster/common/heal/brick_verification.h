@@ -8,7 +8,7 @@
 namespace ashlar::cluster {
 
 /// The work of the self-heal daemon to end the unverified state of a group's bricks
-/// (protocol/recovery_keys.h). Every brick lists the objects that changed since the oldest
+/// (protocol/keys/recovery.inc). Every brick lists the objects that changed since the oldest
 /// checkpoint, HealWork::verify_object() turns the suspicion into ordinary heal work for each of
 /// them, and the bricks sync those records before they are declared verified. An attempt
 /// continues where the last one ended, unless a brick has lost more meanwhile.

@@ -3,8 +3,8 @@
 
 #include <map>
 
-#include "protocol/brick/own_state.h"
 #include "protocol/fops/slow_clock.h"
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/cluster/common/group_keys.h"
 
 namespace ashlar::cluster {

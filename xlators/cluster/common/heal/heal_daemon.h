@@ -59,7 +59,7 @@ class HealWork {
     return heal_entry_of(call, directory, entry);
   }
   /// Called with all children up, for each object that changed since the last checkpoint of an
-  /// unverified brick (protocol/recovery_keys.h). On success the object's ordinary heal xattrs and
+  /// unverified brick (see recovery_keys). On success the object's ordinary heal xattrs and
   /// index entries cover whatever that brick may have lost, so the brick can be declared verified.
   /// An object that no longer exists is a success. After an error the daemon retries later.
   virtual Result<Void> verify_object(const Call&, const InodePtr&) { return Void{}; }

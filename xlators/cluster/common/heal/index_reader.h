@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "protocol/index_keys.h"
+#include "protocol/heal.h"
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {

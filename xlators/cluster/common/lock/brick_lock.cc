@@ -3,7 +3,6 @@
 
 #include "protocol/brick/deleted_files.h"
 #include "protocol/caller_flags.h"
-#include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 
 namespace ashlar::cluster {
@@ -155,7 +154,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
     outcome.counted[child] = counters_in(xdata);
     if (outcome.counted[child]) group[child].supports_compound = true;
     if (xdata.contains(compound_keys::has_steps)) group[child].supports_steps = true;
-    if (xdata.contains(atomic_put::key)) group[child].supports_put = true;
+    if (xdata.contains(atomic_put::is_known)) group[child].supports_put = true;
   }
   return outcome;
 }

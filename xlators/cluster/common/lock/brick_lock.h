@@ -1,7 +1,7 @@
 // The internal locks that replicate and disperse take on their bricks.
 #pragma once
 
-#include "protocol/compound_steps.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/lock/extent.h"
 

@@ -15,7 +15,7 @@
 
 #include "core/sync.h"
 #include "core/xlator.h"
-#include "protocol/cluster/lost_locks.h"
+#include "protocol/keys.h"
 
 namespace ashlar::cluster {
 

@@ -7,7 +7,6 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 
 namespace ashlar::cluster {

@@ -12,7 +12,7 @@
 
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
-#include "protocol/cluster/lock_restore.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 
 namespace ashlar::cluster {

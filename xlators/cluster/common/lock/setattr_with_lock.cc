@@ -6,8 +6,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "protocol/brick/late_mark.h"
-#include "protocol/compound_steps.h"
+#include "protocol/recovery/requests.h"
 
 namespace ashlar::cluster {
 

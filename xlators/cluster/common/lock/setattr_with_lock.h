@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 
 namespace ashlar::cluster {

@@ -6,7 +6,7 @@
 #include <mutex>
 
 #include "core/reached.h"
-#include "protocol/names/trash_directory.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/failed_change.h"
 
 namespace ashlar::cluster {

@@ -11,8 +11,9 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
       group_(agreement.group_),
       targets_(targets),
       connections_(group_.sessions()) {
-  const auto repeats = static_cast<std::uint64_t>(xdata.get_int(overruled_key).value_or(0));
-  xdata.erase(overruled_key);
+  const auto repeats =
+      static_cast<std::uint64_t>(xdata.get_int(name_votes::repeats_key).value_or(0));
+  xdata.erase(name_votes::repeats_key);
   if (!agreement.is_recording_) return;
   std::vector<name_votes::Session> sessions(group_.size());
   for (const std::size_t child : targets) {
@@ -84,7 +85,7 @@ Error NameAttempt::failure(Error cause) const {
   if (!is_overruled_) return cause;
   reached("names: a change is repeated because another client has aborted it");
   Error again = group_.raise(Errno::notconn, "other clients have aborted the change").error();
-  again.xdata.set_int(overruled_key, 0);
+  again.xdata.set_int(name_votes::overruled_key, 0);
   return again;
 }
 

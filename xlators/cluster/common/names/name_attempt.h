@@ -23,8 +23,8 @@ class NameAttempt {
     for (const std::size_t child : succeeded(answers) | failed(answers)) {
       auto& answer = *answers[child];
       Dict& xdata = answer ? answer->xdata : answer.error().xdata;
-      const std::optional<std::int64_t> mark = xdata.get_int(name_votes::change_key);
-      xdata.erase(name_votes::change_key);
+      const std::optional<std::int64_t> mark = xdata.get_int(name_votes::verdict_key);
+      xdata.erase(name_votes::verdict_key);
       if (mark == 1) recorded_.add(child);
       is_overruled_ |= mark == 0;
       needs_decision_ |= mark || (!answer && is_unanswered(answer.error().code));
@@ -47,16 +47,14 @@ class NameAttempt {
     constexpr int attempts_max = 32;
     for (int attempt = 1;; ++attempt) {
       auto reply = change();
-      if (attempt > 1) xdata.erase(overruled_key);
-      if (reply || !reply.error().xdata.erase(overruled_key) || attempt == attempts_max)
+      if (attempt > 1) xdata.erase(name_votes::repeats_key);
+      if (reply || !reply.error().xdata.erase(name_votes::overruled_key) || attempt == attempts_max)
         return reply;
-      xdata.set_int(overruled_key, attempt);
+      xdata.set_int(name_votes::repeats_key, attempt);
     }
   }
 
  private:
-  static constexpr KeyName overruled_key = name_votes::change_key;
-
   bool is_active() const { return !change_.sessions.empty(); }
   void decide(name_votes::Outcome wanted);
   void end();

@@ -7,7 +7,6 @@
 
 #include "core/reached.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/listing.h"
 

@@ -3,8 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/listing.h"
 

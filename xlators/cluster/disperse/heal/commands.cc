@@ -1,5 +1,4 @@
 // The heals that a client runs in the background, and the heal requests that arrive as xattrs.
-#include "protocol/disperse/accept_fragments.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/disperse/disperse.h"
 

@@ -9,7 +9,7 @@
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
-#include "protocol/names/trash_directory.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/identity.h"

@@ -6,8 +6,8 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/disperse/left_behind.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 

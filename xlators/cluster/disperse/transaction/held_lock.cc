@@ -5,10 +5,8 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/brick/late_mark.h"
 #include "protocol/compound_keys.h"
-#include "protocol/disperse/left_behind.h"
-#include "protocol/disperse/write_ranges.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/change_outcome.h"
 
 namespace ashlar::disperse {

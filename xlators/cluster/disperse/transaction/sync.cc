@@ -2,9 +2,7 @@
 #include <fcntl.h>
 
 #include "core/reached.h"
-#include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
-#include "protocol/disperse/left_behind.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
@@ -33,7 +31,7 @@ SyncPoint HeldLock::point_of(std::uint64_t version, std::uint64_t size) const {
 /// A write-back error is reported once to each descriptor, so the application's is not used.
 FdPtr HeldLock::own_fd() const { return Fd::anonymous(lock_.inode, O_RDWR); }
 
-/// Sends one of the durability requests of protocol/disperse_keys.h.
+/// Sends one of the durability requests of protocol/keys/disperse.inc.
 /// cost  1 round trip. Suspends.
 Answers<Fxattrop> HeldLock::request(ChildSet targets, const Dict& xdata, const Counters& dirty) {
   Fxattrop op{.fd = own_fd(), .flags = XattropFlags::add64, .xdata = xdata};

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/check/name_check.h"
 #include "xlators/cluster/distribute/namespace/reply_evaluator.h"
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "protocol/cluster/shard_sizes.h"
+#include "protocol/cluster/shard_directory.h"
 #include "protocol/names/reserved_names.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/cluster/distribute/check/name_check.h"

@@ -15,7 +15,6 @@
 #include <functional>
 
 #include "protocol/names/reserved_names.h"
-#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"

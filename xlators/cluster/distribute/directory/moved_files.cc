@@ -14,9 +14,8 @@
 
 #include <algorithm>
 
-#include "protocol/cluster/removed_names.h"
+#include "protocol/cluster/listings.h"
 #include "protocol/fops/file_client.h"
-#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/readdir.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"

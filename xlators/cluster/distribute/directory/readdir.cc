@@ -21,7 +21,6 @@
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
-#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"

@@ -1,9 +1,8 @@
 // Merges the subvolumes' answers to a READDIR with sorted_window::from.
-#include "protocol/s3/sorted_window.h"
-
 #include <algorithm>
 #include <map>
 
+#include "protocol/cluster/listings.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/readdir.h"

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "protocol/names/trash_directory.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 

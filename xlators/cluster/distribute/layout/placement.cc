@@ -9,7 +9,6 @@
 
 #include "core/report.h"
 #include "protocol/cluster/shard_directory.h"
-#include "protocol/quota_keys.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::distribute {
@@ -30,7 +29,7 @@ void Placement::read_space(Call& call, const InodePtr& parent) {
   space_is_read_ = true;
   space_read_at_ = lane().now();
   Statfs op{.loc = Loc::of(parent)};
-  op.xdata.set_int(dht_keys::ignore_quota, 1);
+  op.xdata.set_int(quota_keys::ignore_deem_statfs, 1);
   Call own = as_root(call);
   const Answers<Statfs> answers = at_all(own, op);
   for (const Child child : all_) {

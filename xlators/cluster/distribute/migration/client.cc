@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/cluster/retired_source.h"
+#include "protocol/cluster/migration.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"

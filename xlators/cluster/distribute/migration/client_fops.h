@@ -9,9 +9,8 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
-#include "protocol/compound_steps.h"
 #include "protocol/inode_keys.h"
-#include "protocol/streams/keys.h"
+#include "protocol/streams/relay.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/client_mirror.h"

@@ -4,8 +4,7 @@
 
 #include <fcntl.h>
 
-#include "protocol/cluster/linkto_writes.h"
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/migration/steps.h"
@@ -257,7 +256,7 @@ Result<Void> MigrationClient::repeat_at_target(Call& call, const F& op, const Ex
                                                Child target) {
   F copy = op;
   if constexpr (std::same_as<F, Write>) {
-    copy.xdata.set_int(dht_keys::protect_writes, static_cast<std::int64_t>(1));
+    copy.xdata.set_int(linkto_writes::from_client, static_cast<std::int64_t>(1));
     // The target ends wherever the copy has got to, so an append needs an explicit offset.
     if (op.fd->flags() & O_APPEND) copy.fd = Fd::anonymous(op.fd->inode(), O_RDWR);
     copy.offset = written.offset;

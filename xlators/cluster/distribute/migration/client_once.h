@@ -4,7 +4,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/append_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 
 namespace ashlar::distribute {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"

@@ -16,8 +16,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/cluster/await_changes_key.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/layout/placement.h"
@@ -47,12 +46,8 @@ int percent_left(const Space& space, double change_bytes) {
 /// Whether the xattr belongs to the brick, to one end of the migration or to a lower translator,
 /// and is therefore not copied.
 bool Migrator::is_local_xattr(std::string_view name) {
-  constexpr std::array<std::string_view, 9> prefixes = {
-      "trusted.gfid",     "trusted.pgfid.",   "trusted.afr.",
-      "trusted.ec.",      "trusted.bit-rot.", "trusted.glusterfs.mdata",
-      "trusted.SGI_ACL_", "glusterfs.",       "trusted.glusterfs."};
   if (name.starts_with("trusted.glusterfs.shard.")) return false;
-  return std::ranges::any_of(prefixes, [&](auto prefix) { return name.starts_with(prefix); });
+  return xattr_prefixes::has_trait(name, xattr_prefixes::local);
 }
 
 bool Migrator::is_acl(std::string_view name) {

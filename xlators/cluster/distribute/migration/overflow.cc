@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "protocol/cluster/partial_write.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/layout/placement.h"

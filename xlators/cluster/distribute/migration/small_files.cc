@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
@@ -127,7 +127,7 @@ Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
   bool is_copied = seen.stat.size == 0;
   if (!is_copied && content && content->size() == seen.stat.size && !has_holes(seen.stat)) {
     Write write{.fd = job.ends.to, .data = Payload(IoBuf::copy_of(*content))};
-    write.xdata.set_int(dht_keys::avoid_overwrite, static_cast<std::int64_t>(1));
+    write.xdata.set_int(linkto_writes::from_migrator, static_cast<std::int64_t>(1));
     const Result<Write::Reply> written = at(job.target, call, write);
     // EBUSY means that a GlusterFS client wrote first.
     if (!written && written.error() != Errno::busy) return std::unexpected(written.error());

@@ -2,7 +2,7 @@
 // show a migration (docs/internals/migration.md).
 #include <algorithm>
 
-#include "protocol/brick/initial_times.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/durability.h"

@@ -9,8 +9,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/cluster/await_changes_key.h"
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
@@ -59,7 +58,7 @@ Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::u
     if (data.empty()) return Void{};
     Write write{.fd = ends.to, .offset = offset, .data = std::move(data)};
     const std::size_t wanted = write.data.size();
-    write.xdata.set_int(dht_keys::avoid_overwrite, static_cast<std::int64_t>(1));
+    write.xdata.set_int(linkto_writes::from_migrator, static_cast<std::int64_t>(1));
     const Result<Write::Reply> written = at(ends.target, own, write);
     if (written && written->written == wanted)
       return sync_if_complete(call, ends, written->poststat);
@@ -70,7 +69,7 @@ Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::u
                       ends.inode->gfid().text(), child_name(ends.target)));
     if (written.error() != Errno::busy) return std::unexpected(written.error());
     Removexattr remove{.loc = Loc::of(ends.inode),
-                       .name_ = std::string(dht_keys::protect_writes.text)};
+                       .name_ = std::string(linkto_writes::from_client.text)};
     const Result<Removexattr::Reply> removed = at(ends.target, own, remove);
     if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
   }
@@ -139,7 +138,7 @@ Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& i
   Call own = as_root(call);
   Removexattr all{.loc = Loc::of(inode)};  // without a name: those in xdata
   for (const std::string& name :
-       {std::string(dht_keys::protect_writes.text), xattrs_.move, xattrs_.linkto})
+       {std::string(linkto_writes::from_client.text), xattrs_.move, xattrs_.linkto})
     all.xdata.set_bytes(DictKey(name), "");
   const Result<Removexattr::Reply> removed = at(child, own, all);
   if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());

@@ -14,7 +14,6 @@
 
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/unsynced_changes.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {

@@ -15,10 +15,7 @@
 
 #include <algorithm>
 
-#include "protocol/classes/keys.h"
 #include "protocol/cluster/shard_directory.h"
-#include "protocol/entry_keys.h"
-#include "protocol/georep.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

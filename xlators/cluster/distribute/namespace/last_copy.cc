@@ -11,8 +11,6 @@
 #include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/check/messages.h"
-#include "protocol/inode_keys.h"
-#include "protocol/lookup_keys.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"

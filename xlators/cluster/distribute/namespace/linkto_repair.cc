@@ -14,11 +14,7 @@
 #include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/check/messages.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
-#include "protocol/fops/gone.h"
-#include "protocol/inode_keys.h"
-#include "protocol/names/replace_condition.h"
+#include "protocol/lock_keys.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -354,7 +350,7 @@ Result<Void> LinktoRepair::give_linkto(const Call& caller, Child child, const Ia
 Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child, bool even_open) {
   Call own = as_root(call);
   Unlink op{.loc = Loc::of(loc.parent, loc.name)};
-  op.xdata.set_int(dht_keys::only_if_linkto, static_cast<std::int64_t>(1));
+  op.xdata.set_int(unlink_keys::only_linkto, static_cast<std::int64_t>(1));
   if (!even_open) op.xdata.set_int(dht_keys::not_while_open, static_cast<std::int64_t>(1));
   op.xdata.set_text(keys::internal_fop, "yes");
   Result<Unlink::Reply> removed = at(child, own, op);

@@ -11,7 +11,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"

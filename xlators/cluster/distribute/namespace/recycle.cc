@@ -10,11 +10,8 @@
 #include "xlators/cluster/distribute/namespace/recycle.h"
 
 #include "core/invariant.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
-#include "protocol/names/replace_condition.h"
-#include "protocol/recycle/deletion.h"
-#include "protocol/s3/keys.h"
+#include "protocol/lock_keys.h"
+#include "protocol/recycle.h"
 #include "xlators/cluster/distribute/components.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"

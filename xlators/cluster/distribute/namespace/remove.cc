@@ -17,11 +17,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/brick/salvage.h"
-#include "protocol/compound/rmdir_steps.h"
-#include "protocol/entry_keys.h"
 #include "protocol/fops/file_client.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"

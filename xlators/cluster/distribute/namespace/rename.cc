@@ -26,13 +26,8 @@
 #include <array>
 
 #include "core/invariant.h"
-#include "protocol/brick/salvage.h"
-#include "protocol/cluster/before_setxattr.h"
-#include "protocol/delegation.h"
-#include "protocol/entry_keys.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/names/source_condition.h"
-#include "protocol/s3/keys.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/durability.h"

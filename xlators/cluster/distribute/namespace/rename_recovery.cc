@@ -19,9 +19,8 @@
 #include <ranges>
 
 #include "core/reached.h"
-#include "protocol/cluster/settle_name_key.h"
 #include "protocol/fops/gone.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/durability.h"

@@ -9,7 +9,6 @@
 
 #include "core/reached.h"
 #include "protocol/cluster/shard_directory.h"
-#include "protocol/cluster/whole_commit.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "core/graph.h"
-#include "protocol/cluster/seal.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/cluster/generation.h"
+#include "protocol/cluster/migration.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

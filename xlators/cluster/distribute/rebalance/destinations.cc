@@ -6,7 +6,6 @@
 #include <cstring>
 
 #include "protocol/names/reserved_names.h"
-#include "protocol/names/trash_directory.h"
 #include "protocol/quota_charge.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/layout/placement.h"

@@ -1,7 +1,6 @@
 // Delays the migrations of a task until the clients know every possible target.
-#include "protocol/cluster/late_clients.h"
-
 #include "core/graph.h"
+#include "protocol/cluster/generation.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {

@@ -14,8 +14,6 @@
 #include "core/name_text.h"
 #include "core/reached.h"
 #include "protocol/names/reserved_names.h"
-#include "protocol/names/trash_directory.h"
-#include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

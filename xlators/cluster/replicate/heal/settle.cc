@@ -2,7 +2,7 @@
 #include <cstddef>
 
 #include "core/reached.h"
-#include "protocol/index_keys.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 

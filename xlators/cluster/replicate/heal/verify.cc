@@ -1,5 +1,5 @@
 // The self-heal daemon's comparison of one object after a brick stopped uncleanly.
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/unverified.h"
 

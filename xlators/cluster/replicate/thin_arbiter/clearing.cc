@@ -9,8 +9,8 @@
 #include "core/reached.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/monitoring/heal_progress.h"
-#include "protocol/names/open_records.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/names/name_votes.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/thin_arbiter/thin_arbiter.h"
 

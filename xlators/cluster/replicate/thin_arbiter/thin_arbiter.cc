@@ -11,7 +11,7 @@
 #include <variant>
 
 #include "core/reached.h"
-#include "protocol/cluster/thin_arbiter_report.h"
+#include "protocol/cluster/thin_arbiter_link.h"
 #include "xlators/cluster/replicate/new_bricks.h"
 
 namespace ashlar::replicate {

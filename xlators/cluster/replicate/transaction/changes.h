@@ -4,8 +4,6 @@
 #include <fcntl.h>
 
 #include "protocol/compound/atomic_put.h"
-#include "protocol/compound/sync_keys.h"
-#include "protocol/entry_keys.h"
 #include "xlators/cluster/replicate/transaction/lock_policy.h"
 
 namespace ashlar::replicate {

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "protocol/names/trash_directory.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/replicate/group.h"
 
 namespace ashlar::replicate {

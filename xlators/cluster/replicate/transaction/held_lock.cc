@@ -3,10 +3,8 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/brick/late_mark.h"
-#include "protocol/compound/file_end.h"
-#include "protocol/compound/rmdir_steps.h"
 #include "protocol/compound_keys.h"
+#include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"

@@ -1,5 +1,4 @@
 // Records the blame for a change of names that another client has left undecided.
-#include "protocol/index_keys.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

@@ -3,8 +3,6 @@
 
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
-#include "protocol/index_keys.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/cluster/replicate/keys.h"
 
 namespace ashlar::replicate {

@@ -2,10 +2,7 @@
 #pragma once
 
 #include "core/reply_attributes.h"
-#include "protocol/append_keys.h"
-#include "protocol/entry_keys.h"
 #include "protocol/inode_keys.h"
-#include "protocol/recycle.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/identity.h"
 #include "xlators/cluster/common/mode_change.h"

@@ -1,9 +1,7 @@
 // Derives the error of a failed change from the children's answers. Sends no fops.
 #pragma once
 
-#include "protocol/cluster/linkto_writes.h"
-#include "protocol/cluster/partial_write.h"
-#include "protocol/quota_keys.h"
+#include "protocol/cluster/migration.h"
 #include "xlators/cluster/common/change_outcome.h"
 #include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/replicate/group.h"

@@ -3,8 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/compound/sync_keys.h"
-#include "protocol/streams/keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::replicate {
 

@@ -1,5 +1,5 @@
 // The invalidations that upcalls and the inode limit cause, and the mount's statedump.
-#include "protocol/mount/mapped_writes.h"
+#include "protocol/keys.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {

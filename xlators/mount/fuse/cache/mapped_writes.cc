@@ -9,7 +9,6 @@
 
 #include "core/invariant.h"
 #include "protocol/cluster/lock_delegation.h"
-#include "protocol/mount/mapped_writes.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"

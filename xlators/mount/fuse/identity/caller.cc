@@ -5,8 +5,6 @@
 
 #include <utility>
 
-#include "protocol/caller_flags.h"
-
 namespace ashlar::fuse {
 namespace {
 

@@ -11,7 +11,7 @@
 
 #include "core/log.h"
 #include "core/statedump.h"
-#include "protocol/mount/epoch_keys.h"
+#include "protocol/keys.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {

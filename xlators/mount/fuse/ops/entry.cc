@@ -3,10 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/entry_keys.h"
-#include "protocol/lookup_keys.h"
-#include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
+#include "protocol/keys.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/ops/export.h"
 #include "xlators/mount/fuse/request.h"

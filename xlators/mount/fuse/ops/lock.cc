@@ -3,7 +3,6 @@
 #include <sys/file.h>
 
 #include "protocol/cluster/lock_delegation.h"
-#include "protocol/lock_keys.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/fuse/request.h"
 

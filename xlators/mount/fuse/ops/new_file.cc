@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "core/manual.h"
-#include "protocol/caller_flags.h"
+#include "protocol/keys.h"
 
 namespace ashlar::fuse {
 namespace {

@@ -12,7 +12,7 @@
 // then, so an open by path has just looked up the name and the size.
 #include <fcntl.h>
 
-#include "protocol/content_keys.h"
+#include "protocol/keys.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {

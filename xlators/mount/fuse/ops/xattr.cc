@@ -1,6 +1,7 @@
 // Operations on extended attributes.
 #include <sys/xattr.h>
 
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/mount/front/xattr_names.h"
 #include "xlators/mount/fuse/ops/new_file.h"
 #include "xlators/mount/fuse/request.h"
@@ -79,7 +80,8 @@ Result<Void> listxattr(Request& request, fuse_ino_t id, std::size_t size) {
   std::string names;
   for (const auto& [key, value] : reply.dict) {
     const std::string_view name = key.text();
-    if (front::is_internal_name(name) || !allowed(request.options(), name, Errno::nodata)) continue;
+    if (xattr_listing::is_hidden(name) || !allowed(request.options(), name, Errno::nodata))
+      continue;
     names += name;
     names += '\0';
   }

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/lock_delegation.h"
 #include "protocol/fops/gone.h"
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "protocol/s3/sorted_window.h"
+#include "protocol/keys.h"
 #include "xlators/protocol/s3/model/metadata.h"
 #include "xlators/protocol/s3/model/names.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/iatt.h"
-#include "protocol/s3/stored_names.h"
+#include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/digest/checksum.h"
 
 namespace ashlar::s3 {

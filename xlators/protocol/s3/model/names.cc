@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "protocol/s3/stored_names.h"
+#include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
 

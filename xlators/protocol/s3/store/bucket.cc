@@ -4,7 +4,6 @@
 #include <fmt/core.h>
 
 #include "core/name_text.h"
-#include "protocol/recycle.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"

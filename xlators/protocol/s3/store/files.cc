@@ -4,12 +4,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
-#include "protocol/recycle.h"
-#include "protocol/s3/keys.h"
 #include "protocol/s3/locked_objects.h"
-#include "protocol/s3/stored_names.h"
 #include "xlators/protocol/s3/errors.h"
 
 namespace ashlar::s3 {

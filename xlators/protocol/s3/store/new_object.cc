@@ -3,7 +3,6 @@
 
 #include "core/name_text.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/s3/keys.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/replaced_rights.h"
 #include "xlators/protocol/s3/store/settings_file.h"

@@ -2,7 +2,6 @@
 #include "xlators/protocol/s3/store/removal.h"
 
 #include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/upload.h"

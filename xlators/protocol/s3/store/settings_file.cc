@@ -4,9 +4,8 @@
 #include <fcntl.h>
 #include <fmt/core.h>
 
-#include "protocol/brick/salvage.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/s3/keys.h"
 #include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 

@@ -10,10 +10,8 @@
 #include <limits>
 
 #include "core/check.h"
-#include "protocol/brick/salvage.h"
-#include "protocol/entry_keys.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/names/reserved_names.h"
-#include "protocol/recycle.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/new_object.h"
 #include "xlators/protocol/s3/text/encoding.h"

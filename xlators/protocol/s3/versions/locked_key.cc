@@ -5,13 +5,8 @@
 #include <unistd.h>
 
 #include "core/check.h"
-#include "protocol/brick/salvage.h"
-#include "protocol/cluster/lost_locks.h"
-#include "protocol/delegation.h"
-#include "protocol/entry_keys.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/recycle.h"
-#include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/encoding.h"

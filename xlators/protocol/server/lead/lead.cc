@@ -8,8 +8,6 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/cluster/lead.h"
-#include "protocol/names/open_records.h"
 
 namespace ashlar::server {
 namespace {

@@ -12,7 +12,6 @@
 namespace ashlar::server {
 namespace {
 
-constexpr KeyName dirty_counter{"trusted.afr.dirty"};
 constexpr std::size_t word_bytes = 4, word_count = 3, entry_word = 2;
 
 std::string_view word_of(std::string_view counter, std::size_t word) {
@@ -40,7 +39,7 @@ Result<PartnerBlame::Changelog> PartnerBlame::read_changelog(const Gfid& gfid) c
   Call call{.pid = pids::heal_info};
   Lookup op{.loc = Loc::of(brick_.inodes().intern(gfid))};
   op.xdata.set_uint(DictKey(counter_), word_bytes * word_count);
-  op.xdata.set_uint(dirty_counter, word_bytes * word_count);
+  op.xdata.set_uint(keys::afr_dirty, word_bytes * word_count);
   op.xdata.set_int(keys::unlinked_lookup, 1);
   const Result<Lookup::Reply> reply = brick_.fop(call, op);
   if (is_gone(reply)) return Changelog{};
@@ -50,7 +49,7 @@ Result<PartnerBlame::Changelog> PartnerBlame::read_changelog(const Gfid& gfid) c
     if (is_nonzero(word_of(reply->xdata.get_bytes(counter_).value_or(""), word)))
       changelog.words |= 1U << word;
   // The highest byte of a word of the dirty xattr has the fault mark.
-  const std::string_view dirty = reply->xdata.get_bytes(dirty_counter).value_or("");
+  const std::string_view dirty = reply->xdata.get_bytes(keys::afr_dirty).value_or("");
   changelog.has_split_name = is_positive(word_of(dirty, entry_word).substr(0, 1));
   // On a directory, the data word only asks heal to compare all names.
   if (reply->stat.is_dir() && (changelog.words & 1U) != 0)

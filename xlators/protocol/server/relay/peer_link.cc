@@ -7,9 +7,7 @@
 #include <ranges>
 #include <utility>
 
-#include "protocol/brick/lead_message.h"
 #include "protocol/credentials/admission.h"
-#include "protocol/record_checksum_keys.h"
 #include "protocol/streams/relay.h"
 #include "rpc/tls/secure_access.h"
 

@@ -5,8 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/brick/lead_message.h"
-#include "protocol/record_checksum_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::server {
 namespace {

@@ -224,7 +224,7 @@ class Brick {
   Errno commit_metadata() const;
   /// Makes new and renamed directories durable, where the fsync of a file below them does not.
   Errno commit_directories() const;
-  /// See protocol/recovery_keys.h.
+  /// See protocol/keys/recovery.inc.
   const std::string& cache_epoch() const { return cache_epoch_; }
   /// Syncs the file system and records that the cache epoch may continue after a reboot.
   Errno sync_for_stop() const;

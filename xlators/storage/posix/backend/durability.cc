@@ -7,7 +7,7 @@
 
 #include "core/files.h"
 #include "core/mount_identity.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 

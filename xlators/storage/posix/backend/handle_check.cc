@@ -10,7 +10,7 @@
 #include "protocol/brick/handle_walk.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/lost_found.h"
-#include "protocol/cluster/shard_sizes.h"
+#include "protocol/cluster/shard_directory.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 
 namespace ashlar::posix {

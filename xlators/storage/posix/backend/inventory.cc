@@ -9,7 +9,7 @@
 
 #include "core/files.h"
 #include "protocol/brick/handle_walk.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/cluster/migration.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 
 namespace ashlar::posix {
@@ -102,8 +102,8 @@ Result<std::string> list_unlinked(const Brick& brick) {
 Result<std::string> read_inventory(const Brick& brick, std::string_view query) {
   if (query == inventory_keys::unlinked) return list_unlinked(brick);
   if (query == inventory_keys::count) return estimate_files(brick);
-  if (!query.starts_with(inventory_keys::gfids) || query.size() != inventory_keys::gfids.size() + 1)
-    return fail(Errno::nodata);
+  constexpr std::string_view prefix = inventory_keys::gfids;
+  if (!query.starts_with(prefix) || query.size() != prefix.size() + 1) return fail(Errno::nodata);
   const std::size_t digit = inventory_keys::digits.find(query.back());
   if (digit == std::string_view::npos) return fail(Errno::nodata);
   return list_files(brick, static_cast<unsigned>(digit));

@@ -14,10 +14,10 @@
 
 #include "core/file_read.h"
 #include "core/reached.h"
-#include "protocol/cluster/linkto_writes.h"
+#include "protocol/cluster/migration.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"
-#include "protocol/streams/keys.h"
+#include "protocol/streams/relay.h"
 #include "xlators/storage/posix/data/migration_ends.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/xattrs.h"

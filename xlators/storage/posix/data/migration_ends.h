@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/reached.h"
-#include "protocol/cluster/linkto_writes.h"
+#include "protocol/cluster/migration.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

@@ -1,7 +1,7 @@
 // open, opendir and flush.
 #include <fcntl.h>
 
-#include "protocol/cluster/retired_source.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

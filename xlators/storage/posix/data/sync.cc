@@ -1,9 +1,8 @@
 // fsync and fsyncdir, and the requests about failed write-backs
 // (docs/internals/write-back-errors.md).
 #include "core/reached.h"
-#include "protocol/cluster/whole_commit.h"
+#include "protocol/keys.h"
 #include "protocol/local/file_revocation.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/posix.h"
 

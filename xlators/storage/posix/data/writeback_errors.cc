@@ -9,7 +9,7 @@
 
 #include "core/lane.h"
 #include "core/reached.h"
-#include "protocol/cluster/unsynced_age_key.h"
+#include "protocol/keys.h"
 #include "protocol/local/file_revocation.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"

@@ -3,8 +3,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "protocol/brick/initial_times.h"
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/entry/entry.h"

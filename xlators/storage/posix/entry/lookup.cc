@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "protocol/cluster/shard_directory.h"
-#include "protocol/lookup_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"
 #include "xlators/storage/posix/metadata/xattrs.h"

@@ -12,7 +12,6 @@
 
 #include "core/file_read.h"
 #include "protocol/compound/atomic_put.h"
-#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/entry/entry.h"

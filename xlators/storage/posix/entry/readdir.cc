@@ -8,9 +8,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "protocol/cluster/listed_names.h"
-#include "protocol/listing_keys.h"
-#include "protocol/s3/sorted_window.h"
+#include "protocol/cluster/listings.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"

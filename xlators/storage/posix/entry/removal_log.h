@@ -9,7 +9,7 @@
 
 #include "core/call.h"
 #include "core/fops.h"
-#include "protocol/cluster/removed_names.h"
+#include "protocol/cluster/listings.h"
 
 namespace ashlar::posix {
 

@@ -2,8 +2,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "protocol/brick/salvage.h"
-#include "protocol/entry_keys.h"
+#include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"

@@ -2,12 +2,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "protocol/brick/salvage.h"
-#include "protocol/cluster/file_lock.h"
-#include "protocol/entry_keys.h"
+#include "protocol/brick/salvage_requests.h"
+#include "protocol/lock_keys.h"
 #include "protocol/names/replace_condition.h"
-#include "protocol/names/source_condition.h"
-#include "protocol/recycle/deletion.h"
+#include "protocol/recycle.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/entry/entry.h"
 

@@ -11,7 +11,7 @@
 #include <cstring>
 #include <mutex>
 
-#include "protocol/s3/sorted_window.h"
+#include "protocol/cluster/listings.h"
 
 namespace ashlar::posix {
 namespace {

@@ -8,9 +8,6 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
-#include "protocol/disperse/left_behind.h"
-#include "protocol/disperse/write_state.h"
-#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/salvage/rolled_back.h"

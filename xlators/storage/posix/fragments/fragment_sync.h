@@ -1,6 +1,6 @@
 // The brick's part in keeping the synced data of dispersed files through a power loss: the SyncMark
-// of each fragment, and its undo log. Clients make the decisions; protocol/disperse_keys.h has the
-// requests. See docs/internals/erasure-coding.md.
+// of each fragment, and its undo log. Clients make the decisions; protocol/keys/disperse.inc has
+// the requests. See docs/internals/erasure-coding.md.
 #pragma once
 
 #include <functional>

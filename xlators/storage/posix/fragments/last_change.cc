@@ -8,9 +8,8 @@
 #include <cstring>
 #include <utility>
 
-#include "protocol/disperse/left_behind.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 

@@ -1,6 +1,6 @@
 // The brick's part in making a change of cluster/disperse atomic: it takes effect on enough bricks
 // or on none. Each brick keeps a record of an object's last change (see ChangeRecords) until the
-// client commits it. protocol/disperse_keys.h has the requests.
+// client commits it. protocol/keys/disperse.inc has the requests.
 #pragma once
 
 #include <functional>

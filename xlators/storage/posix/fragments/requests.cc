@@ -7,12 +7,9 @@
 #include <sstream>
 
 #include "core/reached.h"
-#include "protocol/disperse/left_behind.h"
 #include "protocol/disperse/write_state.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 
 namespace ashlar::posix {
@@ -117,16 +114,16 @@ Result<Void> describe_last_change(const Brick& brick, const Target& target, cons
 /// Returns when all changes that may have read the earlier state have ended, so that a sync which
 /// follows covers the earlier epochs. Later changes do not wait. Suspends.
 Result<Ipc::Reply> Posix::set_write_epochs(const Dict& xdata) {
-  std::istringstream words(std::string(xdata.get_text(recovery_keys::since).value_or("")));
+  std::istringstream words(std::string(xdata.get_text(recovery_keys::epochs).value_or("")));
   std::optional<WriteEpochs> epochs = WriteEpochs::decode(words);
   if (!epochs) return raise(Errno::inval, "the request has no valid write epochs");
   const auto number = [&](KeyName key) {
     return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
   };
   brick_->fragment_epochs().set({.epochs = *std::move(epochs),
-                                 .is_stored = xdata.contains(recovery_keys::checkpoint),
+                                 .is_stored = xdata.contains(recovery_keys::is_stored),
                                  .token = number(recovery_keys::token),
-                                 .time_s = number(recovery_keys::unverified_since)});
+                                 .time_s = number(recovery_keys::mark_time)});
   std::exchange(stamped_changes_, std::make_unique<Gate>())->close();
   return Ipc::Reply{};
 }

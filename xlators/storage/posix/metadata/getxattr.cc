@@ -5,8 +5,6 @@
 
 #include "core/process.h"
 #include "protocol/local_file.h"
-#include "protocol/rebalance_keys.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/backend/inventory.h"
 #include "xlators/storage/posix/metadata/acl_text.h"

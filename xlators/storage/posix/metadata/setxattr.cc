@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/metadata/acl_text.h"

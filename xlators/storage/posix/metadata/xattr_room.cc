@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "protocol/names/internal_xattrs.h"
+
 namespace ashlar::posix {
 namespace {
 
@@ -21,9 +23,7 @@ enum class XattrClass : std::uint8_t { required, user, optional };
 XattrClass class_of(std::string_view name) {
   if (name.starts_with(names::gfid2path) || name.starts_with(names::pgfid))
     return XattrClass::optional;
-  for (const char* prefix :
-       {names::gfid, names::counter, "trusted.ec.", "trusted.glusterfs.", "trusted.ashlar."})
-    if (name.starts_with(prefix)) return XattrClass::required;
+  if (xattr_prefixes::has_trait(name, xattr_prefixes::required)) return XattrClass::required;
   const bool is_of_stripe = name.starts_with("trusted.") && name.contains(".stripe-");
   return is_of_stripe ? XattrClass::required : XattrClass::user;
 }

@@ -3,9 +3,8 @@
 
 #include <algorithm>
 
-#include "protocol/disperse/checkpoint.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/data/migration_ends.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/fragments/requests.h"

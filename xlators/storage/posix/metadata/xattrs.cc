@@ -7,12 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "protocol/brick/own_state.h"
-#include "protocol/cluster/unreadable_content.h"
-#include "protocol/disperse/left_behind.h"
-#include "protocol/disperse_keys.h"
-#include "protocol/lookup_keys.h"
-#include "protocol/names/xattr_listing.h"
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/metadata/acl_text.h"

@@ -9,7 +9,7 @@
 #include <set>
 
 #include "core/reached.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

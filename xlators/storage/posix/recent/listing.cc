@@ -7,7 +7,6 @@
 #include "core/reached.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

@@ -15,7 +15,7 @@
 #include "core/lane.h"
 #include "core/reached.h"
 #include "core/single_user.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/recent/regions.h"
 
 namespace ashlar::posix {

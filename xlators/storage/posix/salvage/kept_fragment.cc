@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "protocol/disperse_keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/file_copy.h"
 
 namespace ashlar::posix {

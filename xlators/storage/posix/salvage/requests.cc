@@ -3,8 +3,6 @@
 #include <set>
 
 #include "protocol/brick/salvage_requests.h"
-#include "protocol/check/lost_found.h"
-#include "protocol/disperse_keys.h"
 #include "xlators/storage/posix/backend/handle_check.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/kept_fragment.h"

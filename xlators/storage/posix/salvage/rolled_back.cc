@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/reached.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/file_copy.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/salvage/kept_fragment.h"

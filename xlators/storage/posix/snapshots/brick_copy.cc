@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/snapshot.h"
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/backend/back_refs.h"

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "core/process.h"
-#include "protocol/rebalance_keys.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/inventory.h"
 #include "xlators/storage/posix/posix.h"
 

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "core/fops.h"
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 
 namespace ashlar::posix {
 

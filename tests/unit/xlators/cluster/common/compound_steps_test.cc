@@ -1,6 +1,4 @@
 // Locks and attributes that travel with other requests: races, failures and older bricks.
-#include "protocol/compound_steps.h"
-
 #include <sys/stat.h>
 
 #include <chrono>
@@ -14,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "protocol/compound_keys.h"
 #include "tests/unit/xlators/cluster/common/archiver.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

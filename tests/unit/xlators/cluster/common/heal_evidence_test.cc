@@ -1,7 +1,7 @@
 // A failed request is no reason for heal to remove a name.
 #include <sys/xattr.h>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/lost_journals.h"
 
 namespace ashlar {

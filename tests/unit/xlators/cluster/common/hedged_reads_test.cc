@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/report.h"
-#include "protocol/qos/peer.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

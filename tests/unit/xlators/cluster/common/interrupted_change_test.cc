@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <string>
 
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/sim_group.h"
 
 namespace ashlar {

@@ -1,6 +1,5 @@
 // Names after a power loss of all bricks: a rename has happened or not, and synced names stay.
-#include "protocol/recovery/peer_counts.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/recovery/requests.h"
 #include "tests/unit/xlators/cluster/common/lost_journals.h"
 
 namespace ashlar {

@@ -10,7 +10,6 @@
 
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

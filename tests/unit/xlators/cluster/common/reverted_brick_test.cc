@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/recovery/peer_counts.h"
 #include "protocol/recovery/record.h"
+#include "protocol/recovery/requests.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

@@ -13,7 +13,6 @@
 #include <set>
 
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/cluster/whole_commit.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"

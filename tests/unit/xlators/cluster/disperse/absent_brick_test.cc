@@ -1,6 +1,6 @@
 // Enough bricks serve all synced data while the others stay away, and undo nothing that was
 // acknowledged with the help of those.
-#include "protocol/disperse_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/disperse/durability_scene.h"
 
 namespace ashlar::durability {

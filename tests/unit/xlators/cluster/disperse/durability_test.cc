@@ -7,15 +7,10 @@
 #include <fstream>
 #include <map>
 
-#include "protocol/append_keys.h"
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/compound/sync_keys.h"
 #include "protocol/compound_keys.h"
-#include "protocol/disperse/accept_fragments.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/heal.h"
-#include "protocol/lookup_keys.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/disperse/durability_scene.h"
 #include "xlators/cluster/common/sync_at_close.h"

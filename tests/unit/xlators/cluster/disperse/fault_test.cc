@@ -3,8 +3,7 @@
 #include <sys/xattr.h>
 
 #include "protocol/fops/gone.h"
-#include "protocol/inode_keys.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_names.h"
 

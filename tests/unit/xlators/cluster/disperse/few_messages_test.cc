@@ -1,6 +1,6 @@
 // Where one message does the work of several, or a few bricks answer for all.
 #include "core/reply_attributes.h"
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 

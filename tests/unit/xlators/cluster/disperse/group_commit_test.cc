@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "protocol/compound_keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "tests/unit/xlators/grouped_write.h"

@@ -1,6 +1,5 @@
 // A rollback discards only writes that a brick had in its cache, and salvage keeps them.
 #include "protocol/disperse/write_state.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/recovery/record.h"
 #include "tests/unit/xlators/cluster/disperse/durability_scene.h"
 

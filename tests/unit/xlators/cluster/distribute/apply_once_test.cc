@@ -5,8 +5,8 @@
 #include <functional>
 #include <string>
 
-#include "protocol/cluster/linkto_writes.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 
 namespace ashlar::distribute {

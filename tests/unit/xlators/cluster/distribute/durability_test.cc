@@ -1,5 +1,5 @@
 // The order of syncs across subvolumes, and disks that fail to read or to sync.
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"

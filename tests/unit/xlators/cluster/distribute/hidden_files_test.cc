@@ -4,8 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include "protocol/georep.h"
-#include "protocol/recycle/deletion.h"
+#include "protocol/recycle.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "protocol/check/messages.h"
-#include "protocol/lookup_keys.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {

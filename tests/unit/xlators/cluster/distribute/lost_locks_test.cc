@@ -8,8 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "protocol/entry_keys.h"
-#include "protocol/georep.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {

@@ -3,7 +3,7 @@
 // time.
 #include <algorithm>
 
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 
 namespace ashlar::distribute {

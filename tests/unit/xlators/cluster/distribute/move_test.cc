@@ -7,7 +7,7 @@
 #include <array>
 #include <fstream>
 
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/capability.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 

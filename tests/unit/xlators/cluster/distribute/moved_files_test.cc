@@ -1,5 +1,5 @@
 // Listings during which files migrate.
-#include "protocol/cluster/removed_names.h"
+#include "protocol/cluster/listings.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "xlators/storage/posix/entry/removal_log.h"
 

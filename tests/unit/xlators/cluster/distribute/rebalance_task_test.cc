@@ -5,7 +5,7 @@
 #include <numeric>
 #include <set>
 
-#include "protocol/cluster/whole_commit.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/move_test.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 

@@ -1,7 +1,7 @@
-// Durable renames, and listings of plain names (protocol/s3/keys.h).
+// Durable renames, and listings of plain names (protocol/keys/services.inc).
 #include <dirent.h>
 
-#include "protocol/s3/keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/distribute/volume_test.h"
 #include "tests/unit/xlators/disk_faults.h"
 

@@ -2,8 +2,7 @@
 #include <fcntl.h>
 #include <sys/xattr.h>
 
-#include "protocol/entry_keys.h"
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "tests/lib/places.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"

@@ -6,7 +6,7 @@
 
 #include <filesystem>
 
-#include "protocol/recycle.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_names.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"

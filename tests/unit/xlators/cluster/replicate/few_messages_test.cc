@@ -1,7 +1,7 @@
 // Where one message does the work of several, and what is left when somebody dies in between.
 #include <fcntl.h>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 

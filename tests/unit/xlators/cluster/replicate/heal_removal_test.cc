@@ -1,7 +1,7 @@
 // Removals that were cut short while bricks are behind: nothing that was answered goes with them.
 #include <sys/xattr.h>
 
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 

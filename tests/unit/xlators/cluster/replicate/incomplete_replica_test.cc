@@ -5,8 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "protocol/inode_keys.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_cache.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"

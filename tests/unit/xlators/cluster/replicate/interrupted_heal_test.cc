@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <string>
 
-#include "protocol/entry_keys.h"
 #include "protocol/names/replace_condition.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"

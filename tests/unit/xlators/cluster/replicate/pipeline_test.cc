@@ -1,5 +1,5 @@
 // Several writes that extend one file are in flight, and no replica ever has a hole.
-#include "protocol/streams/keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/replicate/stream_test.h"
 
 namespace ashlar {

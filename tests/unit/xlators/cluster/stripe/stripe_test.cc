@@ -8,7 +8,7 @@
 #include <fstream>
 #include <functional>
 
-#include "protocol/entry_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/sim/sim_brick.h"
 #include "tests/unit/xlators/cluster/common/interruption.h"
 #include "tests/unit/xlators/disk_faults.h"

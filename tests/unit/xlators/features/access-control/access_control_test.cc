@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "protocol/caller_flags.h"
-#include "protocol/entry_keys.h"
 #include "protocol/permissions.h"
 #include "tests/unit/xlators/xlator_test.h"
 

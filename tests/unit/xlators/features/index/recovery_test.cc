@@ -6,7 +6,6 @@
 #include "core/mount_identity.h"
 #include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/features/index/index_test.h"
 
 namespace ashlar {

@@ -4,8 +4,6 @@
 #include <string>
 
 #include "protocol/cluster/lock_delegation.h"
-#include "protocol/lock_keys.h"
-#include "protocol/mount/mapped_writes.h"
 #include "tests/unit/xlators/features/locks/locked_volume.h"
 
 namespace ashlar::delegation_test {

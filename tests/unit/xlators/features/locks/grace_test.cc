@@ -1,7 +1,7 @@
 // POSIX locks after a restart of the brick.
 #include <fcntl.h>
 
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 
 namespace ashlar {

@@ -1,6 +1,5 @@
 // POSIX locks that are kept after a disconnect, and locks that are reclaimed.
-#include "protocol/lock_keys.h"
-#include "protocol/mount/lock_resume.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 #include "xlators/features/locks/locks.h"
 

@@ -1,5 +1,5 @@
 // unlink, rmdir and rename of inodes that clients have locked.
-#include "protocol/cluster/file_lock.h"
+#include "protocol/lock_keys.h"
 #include "tests/unit/xlators/features/locks/locks_test.h"
 
 namespace ashlar {

@@ -1,7 +1,7 @@
 // The POSIX locks of a set, and their waiters, while one brick after another fails.
 #include <string>
 
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/features/locks/locked_volume.h"
 
 namespace ashlar::delegation_test {

@@ -1,5 +1,5 @@
 // What fsync covers, the order of syncs against power loss, and disks that fail.
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "tests/unit/xlators/features/shard/sharded_volume.h"
 #include "xlators/cluster/common/sync_at_close.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/mount/fuse/fuse_test.h"
 
 namespace ashlar {

@@ -4,11 +4,7 @@
 #include <filesystem>
 
 #include "protocol/brick/client_link.h"
-#include "protocol/brick/salvage.h"
-#include "protocol/cluster/lag.h"
-#include "protocol/names/name_hold.h"
 #include "protocol/names/name_votes.h"
-#include "protocol/names/trash_directory.h"
 #include "protocol/snapshot.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
@@ -755,7 +751,7 @@ TEST_P(AtomicNamesTest, ABrickThatCannotWriteItsLogKeepsTheRecordsInMemoryUntilI
 TEST_P(AtomicNamesTest, TheCheckBeforeLeavingALaggingBrickDoesNotWaitForAnOutcome) {
   run_with_files([&](App& a, App& b) {
     Lookup check{.loc = Loc::of(b.at("d/new").inode)};
-    check.xdata.set_int(lag::pending, 1);
+    check.xdata.set_int(lag::reads_counters, 1);
     interrupt(a, replacement(a));
     Call call;
     EXPECT_TRUE(static_cast<Xlator&>(tap(b, 0)).fop(call, check));

@@ -1,8 +1,7 @@
 // The ACQUIRE that is attached to a listing or a mkdir.
-#include "protocol/cluster/attached_acquire.h"
-
 #include <string>
 
+#include "protocol/keys.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {

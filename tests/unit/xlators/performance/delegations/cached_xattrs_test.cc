@@ -2,9 +2,8 @@
 #include <map>
 #include <string>
 
-#include "protocol/caller_flags.h"
 #include "protocol/delegation.h"
-#include "protocol/names/xattr_listing.h"
+#include "protocol/names/internal_xattrs.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {

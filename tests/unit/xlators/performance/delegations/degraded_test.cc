@@ -1,8 +1,7 @@
 // Read delegations while a brick is down, stale or unverified.
 #include <string>
 
-#include "protocol/cluster/grant_report.h"
-#include "protocol/recovery_keys.h"
+#include "protocol/keys.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {

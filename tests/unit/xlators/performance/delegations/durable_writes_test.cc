@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/compound/sync_keys.h"
+#include "protocol/keys.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {

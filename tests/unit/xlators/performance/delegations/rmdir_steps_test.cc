@@ -1,10 +1,9 @@
 // The requests of an rmdir on a volume with several replica sets, and the locks that they carry.
-#include "protocol/compound/rmdir_steps.h"
-
 #include <sys/xattr.h>
 
 #include <string>
 
+#include "protocol/keys.h"
 #include "tapped_volume.h"
 
 namespace ashlar::delegation_test {

@@ -1,6 +1,6 @@
 #include <fcntl.h>
 
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;

@@ -1,6 +1,6 @@
 #include <fcntl.h>
 
-#include "protocol/lookup_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/performance/quick-read/contents.h"
 #include "xlators/performance/quick-read/name_hints.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <random>
 
-#include "protocol/append_keys.h"
+#include "protocol/inode_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;

@@ -1,4 +1,4 @@
-#include "protocol/inode_keys.h"
+#include "protocol/keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 #include "xlators/storage/posix/metadata/mdata.h"
 

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
-#include "protocol/disperse_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {

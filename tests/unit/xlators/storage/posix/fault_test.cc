@@ -10,10 +10,8 @@
 #include "core/file_read.h"
 #include "protocol/bitrot.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/disperse_keys.h"
 #include "protocol/local/file_revocation.h"
 #include "protocol/local_file.h"
-#include "protocol/recovery_keys.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace {

@@ -1,5 +1,4 @@
 // Which removed files a brick keeps, and how they leave salvage.
-#include "protocol/brick/salvage.h"
 
 #include <fstream>
 
