@@ -7,9 +7,7 @@
 
 #include "core/graph.h"
 #include "core/text_parts.h"
-#include "protocol/classes/keys.h"
-#include "protocol/cluster/rebalance_progress.h"
-#include "protocol/cluster/retired_source.h"
+#include "protocol/keys.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 
 namespace ashlar::distribute {

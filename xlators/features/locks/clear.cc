@@ -4,7 +4,7 @@
 
 #include "core/text_parts.h"
 #include "core/units_text.h"
-#include "protocol/lock_keys.h"
+#include "protocol/keys.h"
 #include "xlators/features/locks/clear_command.h"
 #include "xlators/features/locks/locks.h"
 

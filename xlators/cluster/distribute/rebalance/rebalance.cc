@@ -15,8 +15,6 @@
 #include "core/reached.h"
 #include "core/text_parts.h"
 #include "protocol/names/reserved_names.h"
-#include "protocol/names/trash_directory.h"
-#include "protocol/rebalance_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

@@ -1,8 +1,6 @@
 // What each kind of change adds to the steps of a transaction.
 #pragma once
 
-#include "protocol/append_keys.h"
-#include "protocol/entry_keys.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/directory_removal.h"
 #include "xlators/cluster/common/mode_change.h"

@@ -1,7 +1,6 @@
 // Builds the reply to a successful transaction from the answers of the children.
 #pragma once
 
-#include "protocol/recycle.h"
 #include "xlators/cluster/replicate/transaction/transaction.h"
 
 namespace ashlar::replicate {
