@@ -71,7 +71,6 @@ CLASS_METHODS_MAX = 100
 LARGE_CLASSES = {
     "xlators/cluster/disperse/disperse.h: Disperse": 110,
     "xlators/cluster/disperse/transaction/held_lock.h: HeldLock": 103,
-    "xlators/cluster/replicate/heal/healer.h: Healer": 125,
     "xlators/cluster/replicate/replicate.h: Replicate": 117,
     "xlators/features/locks/locks.h: Locks": 125,
     "xlators/features/shard/shard.h: Shard": 108,
