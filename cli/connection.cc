@@ -15,25 +15,13 @@
 #include <cstring>
 #include <memory>
 
+#include "core/files.h"
+
 namespace ashlar::cli {
 namespace {
 
 using Clock = std::chrono::steady_clock;
 constexpr std::string_view origin = "gluster";
-
-class Socket {
- public:
-  explicit Socket(int fd) : fd_(fd) {}
-  Socket(Socket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Socket& operator=(Socket&&) = delete;
-  ~Socket() {
-    if (fd_ >= 0) close(fd_);
-  }
-  int fd() const { return fd_; }
-
- private:
-  int fd_;
-};
 
 std::unexpected<Error> not_connected(std::string_view where, int error) {
   return fail(
@@ -56,19 +44,19 @@ Result<Void> wait_for(int fd, short events, Clock::time_point deadline) {
 }
 
 /// A non-blocking connect that respects the deadline; `EINPROGRESS` is the normal case.
-Result<Void> finish_connect(const Socket& socket, const sockaddr* address, socklen_t length,
+Result<Void> finish_connect(const Descriptor& socket, const sockaddr* address, socklen_t length,
                             std::string_view where, Clock::time_point deadline) {
-  if (connect(socket.fd(), address, length) == 0) return Void{};
+  if (connect(socket.get(), address, length) == 0) return Void{};
   if (errno != EINPROGRESS && errno != EAGAIN) return not_connected(where, errno);
-  TRY_VOID(wait_for(socket.fd(), POLLOUT, deadline));
+  TRY_VOID(wait_for(socket.get(), POLLOUT, deadline));
   int error = 0;
   socklen_t size = sizeof error;
-  if (getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+  if (getsockopt(socket.get(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
   if (error != 0) return not_connected(where, error);
   return Void{};
 }
 
-Result<Socket> connect_unix(const std::string& path, Clock::time_point deadline) {
+Result<Descriptor> connect_unix(const std::string& path, Clock::time_point deadline) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
@@ -77,15 +65,15 @@ Result<Socket> connect_unix(const std::string& path, Clock::time_point deadline)
         fmt::format("socket path {} is longer than {} bytes; give a shorter --glusterd-sock", path,
                     sizeof address.sun_path - 1));
   std::copy(path.begin(), path.end(), address.sun_path);
-  Socket socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (socket.fd() < 0) return not_connected(path, errno);
+  Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!socket) return not_connected(path, errno);
   TRY_VOID(finish_connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address, path,
                           deadline));
   return socket;
 }
 
-Result<Socket> connect_tcp(const std::string& host, Connection::Family family,
-                           Clock::time_point deadline) {
+Result<Descriptor> connect_tcp(const std::string& host, Connection::Family family,
+                               Clock::time_point deadline) {
   addrinfo hints{};
   hints.ai_family = family == Connection::Family::inet6 ? AF_INET6 : AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
@@ -98,8 +86,8 @@ Result<Socket> connect_tcp(const std::string& host, Connection::Family family,
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, &freeaddrinfo);
   Error last(Errno::notconn, origin);
   for (const addrinfo* at = addresses.get(); at != nullptr; at = at->ai_next) {
-    Socket socket(::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    if (socket.fd() < 0) continue;
+    Descriptor socket(::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    if (!socket) continue;
     Result<Void> connected = finish_connect(socket, at->ai_addr, at->ai_addrlen, host, deadline);
     if (connected) return socket;
     last = std::move(connected).error();
@@ -107,13 +95,14 @@ Result<Socket> connect_tcp(const std::string& host, Connection::Family family,
   return std::unexpected(std::move(last));
 }
 
-Result<Void> send_all(const Socket& socket, std::string_view bytes, Clock::time_point deadline) {
+Result<Void> send_all(const Descriptor& socket, std::string_view bytes,
+                      Clock::time_point deadline) {
   while (!bytes.empty()) {
-    const ssize_t sent = send(socket.fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    const ssize_t sent = send(socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent >= 0) {
       bytes.remove_prefix(static_cast<std::size_t>(sent));
     } else if (errno == EAGAIN) {
-      TRY_VOID(wait_for(socket.fd(), POLLOUT, deadline));
+      TRY_VOID(wait_for(socket.get(), POLLOUT, deadline));
     } else if (errno != EINTR) {
       return not_connected("its socket", errno);
     }
@@ -121,14 +110,14 @@ Result<Void> send_all(const Socket& socket, std::string_view bytes, Clock::time_
   return Void{};
 }
 
-Result<std::string> receive_message(const Socket& socket, Clock::time_point deadline) {
+Result<std::string> receive_message(const Descriptor& socket, Clock::time_point deadline) {
   std::string received;
   std::array<char, 4096> chunk;
   while (true) {
     TRY(std::optional<std::string> message, cli_protocol::take_frame(received));
     if (message) return *std::move(message);
-    TRY_VOID(wait_for(socket.fd(), POLLIN, deadline));
-    const ssize_t count = recv(socket.fd(), chunk.data(), chunk.size(), 0);
+    TRY_VOID(wait_for(socket.get(), POLLIN, deadline));
+    const ssize_t count = recv(socket.get(), chunk.data(), chunk.size(), 0);
     if (count > 0) {
       received.append(chunk.data(), static_cast<std::size_t>(count));
     } else if (count == 0) {
@@ -144,8 +133,8 @@ Result<std::string> receive_message(const Socket& socket, Clock::time_point dead
 Result<Reply> Connection::call(const Request& request, std::chrono::seconds timeout) {
   const Clock::time_point deadline = Clock::now() + timeout;
   TRY(const std::string frame, cli_protocol::encode_frame(cli_protocol::encode(request)));
-  TRY(const Socket socket, remote_host_.empty() ? connect_unix(socket_path_, deadline)
-                                                : connect_tcp(remote_host_, family_, deadline));
+  TRY(const Descriptor socket, remote_host_.empty() ? connect_unix(socket_path_, deadline)
+                                                    : connect_tcp(remote_host_, family_, deadline));
   TRY_VOID(send_all(socket, frame, deadline));
   TRY(const std::string message, receive_message(socket, deadline));
   return cli_protocol::decode_reply(message);

@@ -136,24 +136,18 @@ Result<Void> add_override(Arguments& a, const std::string& value) {
   return Void{};
 }
 
-Result<Void> set_direct_io(Arguments& a, const std::string& value) {
-  if (value == "auto") {
-    a.mount.direct_io = MountOptions::DirectIo::automatic;
+/// For an option that is a boolean or "auto". Without a value, it is on.
+template <class Mode>
+Apply on_off_or_auto(Mode MountOptions::* member) {
+  return [member](Arguments& a, const std::string& value) -> Result<Void> {
+    if (value == "auto") {
+      a.mount.*member = Mode::automatic;
+      return Void{};
+    }
+    TRY(const bool on, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
+    a.mount.*member = on ? Mode::on : Mode::off;
     return Void{};
-  }
-  TRY(const bool on, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
-  a.mount.direct_io = on ? MountOptions::DirectIo::on : MountOptions::DirectIo::off;
-  return Void{};
-}
-
-Result<Void> set_keep_cache(Arguments& a, const std::string& value) {
-  if (value == "auto") {
-    a.mount.fopen_keep_cache = MountOptions::KeepCache::automatic;
-    return Void{};
-  }
-  TRY(const bool on, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
-  a.mount.fopen_keep_cache = on ? MountOptions::KeepCache::on : MountOptions::KeepCache::off;
-  return Void{};
+  };
 }
 
 Result<Void> add_server(Arguments& a, const std::string& value) {
@@ -288,7 +282,7 @@ const std::vector<Row>& rows() {
       {"enable-ino32", 0, maybe, "BOOL", "32-bit inode numbers", flag(&MountOptions::enable_ino32)},
       {"fopen-keep-cache", 0, maybe, "BOOL|auto",
        "Keep the page cache when a file is opened; auto: unless the file may have changed",
-       set_keep_cache},
+       on_off_or_auto(&MountOptions::fopen_keep_cache)},
       {"kernel-writeback-cache", 0, maybe, "BOOL", "Let the kernel gather writes",
        flag(&MountOptions::kernel_writeback_cache)},
       {"auto-invalidation", 0, maybe, "BOOL", "Let the kernel drop pages of changed files",
@@ -305,7 +299,8 @@ const std::vector<Row>& rows() {
        flag(&MountOptions::use_readdirp)},
       {"fuse-flush-handle-interrupt", 0, maybe, "BOOL", "An interrupted close returns at once",
        flag(&MountOptions::flush_handle_interrupt)},
-      {"direct-io-mode", 0, maybe, "BOOL|auto", "Bypass the page cache", set_direct_io},
+      {"direct-io-mode", 0, maybe, "BOOL|auto", "Bypass the page cache",
+       on_off_or_auto(&MountOptions::direct_io)},
       {"subdir-mount", 0, one, "SUBDIR-PATH", "Mount a directory of the volume", set_subdir},
       {"fuse-mountopts", 0, one, "OPTIONS", "Further options for the kernel's mount",
        [](Arguments& a, const std::string& v) -> Result<Void> {

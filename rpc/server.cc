@@ -5,6 +5,17 @@
 
 namespace ashlar {
 
+std::unique_ptr<Transport> next_connection(Listener& listener, const Log& log) {
+  for (;;) {
+    Result<std::unique_ptr<Transport>> accepted = listener.accept();
+    if (accepted) return *std::move(accepted);
+    if (accepted.error() == Errno::canceled) return nullptr;
+    // Most likely the process is out of descriptors; other connections will end and free some.
+    log.error("{}; trying again in a second", describe(accepted.error()));
+    if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return nullptr;
+  }
+}
+
 RpcServer::RpcServer(Lane& lane, std::string name, ConnectionOptions connection_options,
                      TransportOptions transport_options)
     : lane_(lane),
@@ -26,18 +37,9 @@ Result<Endpoint> RpcServer::listen(const Endpoint& endpoint) {
 }
 
 void RpcServer::accept_all(Listener& listener) {
-  for (;;) {
-    Result<std::unique_ptr<Transport>> accepted = listener.accept();
-    if (accepted) {
-      nursery_.spawn(
-          [this, transport = std::move(*accepted)]() mutable { greet(std::move(transport)); });
-      continue;
-    }
-    if (accepted.error() == Errno::canceled) return;
-    // Most likely the process is out of descriptors; other connections will end and free some.
-    log_.error("{}; trying again in a second", describe(accepted.error()));
-    if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
-  }
+  while (std::unique_ptr<Transport> accepted = next_connection(listener, log_))
+    nursery_.spawn(
+        [this, transport = std::move(accepted)]() mutable { greet(std::move(transport)); });
 }
 
 void RpcServer::greet(std::unique_ptr<Transport> accepted) {

@@ -9,6 +9,10 @@
 
 namespace ashlar {
 
+/// Waits for a connection. Logs an error of the listener and tries again. Returns null when the
+/// fiber is canceled. Suspends.
+std::unique_ptr<Transport> next_connection(Listener& listener, const Log& log);
+
 /// Listens and serves its programs on every accepted connection.
 class RpcServer {
  public:

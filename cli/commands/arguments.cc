@@ -9,6 +9,7 @@
 #include <cctype>
 #include <set>
 
+#include "cli/shell/session.h"
 #include "core/text_parts.h"
 
 namespace ashlar::cli {
@@ -93,23 +94,21 @@ std::expected<std::string, Refusal> require_brick(std::string_view word, BrickUs
                                  use == BrickUse::create ? "Wrong" : "wrong", word)));
 }
 
-std::expected<std::vector<std::string>, Refusal> parse_new_bricks(Args words,
-                                                                  std::string& warnings) {
+std::expected<std::vector<std::string>, Refusal> parse_new_bricks(Session& session, Args words) {
   std::vector<std::string> bricks;
   std::set<std::string> seen;
   for (const std::string& word : words) {
-    auto brick = require_brick(word, BrickUse::create);
-    if (!brick) return std::unexpected(std::move(brick).error());
-    const std::string host = brick->substr(0, brick->rfind(":/"));
+    TRY(std::string brick, require_brick(word, BrickUse::create));
+    const std::string host = brick.substr(0, brick.rfind(":/"));
     if (is_loopback_name(host))
       return std::unexpected(
           Refusal::usage("Please provide a valid hostname/ip other than localhost, 127.0.0.1 or "
                          "loopback address (0.0.0.0 to 0.255.255.255)."));
     if (!is_internet_address(host))
-      warnings += fmt::format("internet address '{}' does not conform to standards\n", host);
-    if (!seen.insert(*brick).second)
-      return std::unexpected(Refusal::usage(fmt::format("Found duplicate exports {}", *brick)));
-    bricks.push_back(*std::move(brick));
+      session.warn(fmt::format("internet address '{}' does not conform to standards\n", host));
+    if (!seen.insert(brick).second)
+      return std::unexpected(Refusal::usage(fmt::format("Found duplicate exports {}", brick)));
+    bricks.push_back(std::move(brick));
   }
   if (bricks.empty()) return std::unexpected(Refusal::usage("No bricks specified"));
   return bricks;

@@ -28,10 +28,9 @@ enum class BrickUse {
 };
 /// As parse_brick, with the refusal GlusterFS gives.
 std::expected<std::string, Refusal> require_brick(std::string_view word, BrickUse use);
-/// Parses `words` as distinct bricks. A malformed host name adds a line to `warnings` but is still
-/// sent to glusterd, as in GlusterFS 10.3.
-std::expected<std::vector<std::string>, Refusal> parse_new_bricks(Args words,
-                                                                  std::string& warnings);
+/// Parses `words` as distinct bricks. A malformed host name causes a warning but is still sent
+/// to glusterd, as in GlusterFS 10.3.
+std::expected<std::vector<std::string>, Refusal> parse_new_bricks(Session& session, Args words);
 
 /// Whether `host` is an IPv4 or IPv6 address, or a host name: dot-separated labels of letters,
 /// digits and inner '-'.

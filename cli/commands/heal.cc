@@ -69,10 +69,9 @@ Parsed parse_heal(Session& session, Args args) {
           words[1])))
     return std::unexpected(Refusal::declined());
   const bool is_info = !words.empty() && words[0] == "info";
-  Request heal{.op = std::string(is_info ? cli_protocol::op::volume_heal_info
-                                         : cli_protocol::op::volume_heal),
-               .args = {{"volname", args[0]}, {"words", Words(words.begin(), words.end())}},
-               .command = ""};
+  Request heal =
+      request(is_info ? cli_protocol::op::volume_heal_info : cli_protocol::op::volume_heal,
+              {{"volname", args[0]}, {"words", Words(words.begin(), words.end())}});
   if (is_info && words.size() > 1) heal.args["list"] = words[1] == "summary" ? "none" : words[1];
   return heal;
 }

@@ -67,9 +67,8 @@ Confirmed confirm_option_retention(Session& session, const std::string& volume,
   std::erase_if(compact, [](char c) { return units::blanks.contains(c); });
   const Result<double> wanted = retained(*option, compact);
   if (!wanted) return {};
-  const auto current = current_option(session, volume, option->key);
-  if (!current) return std::unexpected(current.error());
-  for (const nlohmann::json& setting : *current) {
+  TRY(const nlohmann::json current, current_option(session, volume, option->key));
+  for (const nlohmann::json& setting : current) {
     // A volume can have a bin while the option is not set.
     if (option->key == recycle_days && *wanted == 0)
       return ask_about_loss(
@@ -93,12 +92,10 @@ Confirmed confirm_reset_retention(Session& session, const std::string& volume,
     // The bin keeps its files after a reset of the days.
     if (option.deletes.empty() || option.key == recycle_days) continue;
     if (!key.empty() && find_typed_option(key) != &option) continue;
-    const auto current = current_option(session, volume, option.key);
-    if (!current) return std::unexpected(current.error());
-    if (current->empty() || current->front().value("is_default", false)) continue;
-    Confirmed confirmed = ask_about_loss(
-        session, fmt::format("Resetting {} can permanently delete {}", option.key, option.deletes));
-    if (!confirmed) return confirmed;
+    TRY(const nlohmann::json current, current_option(session, volume, option.key));
+    if (current.empty() || current.front().value("is_default", false)) continue;
+    TRY_VOID(ask_about_loss(session, fmt::format("Resetting {} can permanently delete {}",
+                                                 option.key, option.deletes)));
   }
   return {};
 }
@@ -106,10 +103,11 @@ Confirmed confirm_reset_retention(Session& session, const std::string& volume,
 Confirmed confirm_snapshot_retention(Session& session, const std::string& volume,
                                      const nlohmann::json& keep) {
   if (!session.is_interactive()) return {};
-  const auto schedules = current_settings(
-      session, request(cli_protocol::op::snapshot_schedules, {{"volname", volume}}), "schedules");
-  if (!schedules) return std::unexpected(schedules.error());
-  for (const nlohmann::json& schedule : *schedules) {
+  TRY(const nlohmann::json schedules,
+      current_settings(session,
+                       request(cli_protocol::op::snapshot_schedules, {{"volname", volume}}),
+                       "schedules"));
+  for (const nlohmann::json& schedule : schedules) {
     for (const nlohmann::json& old : field(schedule, "keep")) {
       const std::string rule = old.value("rule", "");
       const std::int64_t count = old.value("count", std::int64_t{0});

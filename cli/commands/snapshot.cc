@@ -43,8 +43,7 @@ Parsed parse_snapshot_create(Session&, Args args) {
   if (name == "all" || name == "volume" || name == "description" || name == "force")
     return std::unexpected(
         Refusal{.out = fmt::format("\"{}\" cannot be a snapname\n", name), .err = ""});
-  if (const auto checked = check_new_snapshot_name(name, "Snapname"); !checked)
-    return std::unexpected(checked.error());
+  TRY_VOID(check_new_snapshot_name(name, "Snapname"));
   Args rest = args.subspan(2);
   const bool has_time_stamp = rest.empty() || rest[0] != "no-timestamp";
   if (!has_time_stamp) rest = rest.subspan(1);
@@ -66,9 +65,8 @@ Parsed parse_snapshot_create(Session&, Args args) {
 
 Parsed parse_snapshot_clone(Session&, Args args) {
   if (args.size() != 2) return std::unexpected(Refusal::usage());
-  auto checked = check_new_snapshot_name(args[0], "Clonename");
-  if (checked) checked = check_new_volume_name(args[0]);
-  if (!checked) return std::unexpected(checked.error());
+  TRY_VOID(check_new_snapshot_name(args[0], "Clonename"));
+  TRY_VOID(check_new_volume_name(args[0]));
   return request(cli_protocol::op::snapshot_clone, {{"clone", args[0]}, {"name", args[1]}});
 }
 

@@ -176,8 +176,7 @@ Parsed parse_snapshot_schedule(Session& session, Args args) {
       keep[rest[0]] = parse_count(rest[1]).value_or(0);
       if (keep[rest[0]] == 0) return wrong(fmt::format("{} is not a positive number", rest[1]));
     }
-    if (const Confirmed confirmed = confirm_snapshot_retention(session, volume, keep); !confirmed)
-      return std::unexpected(confirmed.error());
+    TRY_VOID(confirm_snapshot_retention(session, volume, keep));
   }
   return request(cli_protocol::op::snapshot_set_schedule,
                  {{"volname", volume}, {"interval", interval_s}, {"keep", std::move(keep)}});

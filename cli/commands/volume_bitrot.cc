@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <ctime>
 #include <string>
 #include <string_view>
@@ -16,6 +15,7 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
+#include "core/text_parts.h"
 #include "core/units.h"
 
 namespace ashlar::cli {
@@ -42,8 +42,7 @@ bool is_value_of(const BitrotVerb& verb, const std::string& value) {
   if (verb.values != "#")
     return verb.values == "/" || verb.values.contains(fmt::format(" {} ", value));
   int count = 0;
-  const char* end = value.data() + value.size();
-  return std::from_chars(value.data(), end, count).ptr == end && count > 0;
+  return parse_whole(value, count) && count > 0;
 }
 
 Parsed parse_bitrot(Session& session, Args args) {

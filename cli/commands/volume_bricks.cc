@@ -41,23 +41,18 @@ Parsed parse_add_brick(Session& session, Args args) {
   const std::string& volume = args[0];
   args = args.subspan(1);
   if (args.front() == "class") return parse_add_class_bricks(session, volume, args.subspan(1));
-  const auto replica = take_count(args, "replica", 2);
-  if (!replica) return std::unexpected(replica.error());
-  const auto arbiter = *replica > 0 ? take_count(args, "arbiter", 1) : 0;
-  if (!arbiter) return std::unexpected(arbiter.error());
+  TRY(const std::int64_t replica, take_count(args, "replica", 2));
+  TRY(const std::int64_t arbiter, replica > 0 ? take_count(args, "arbiter", 1) : 0);
   const bool force = has_last_word(args, "force");
   if (force) args = args.first(args.size() - 1);
-  std::string warnings;
-  const auto bricks = parse_new_bricks(args, warnings);
-  session.warn(warnings);
-  if (!bricks) return std::unexpected(bricks.error());
-  if (*replica == 2 && *arbiter == 0 && !force && !session.confirm(replica_2_question))
+  TRY(const std::vector<std::string> bricks, parse_new_bricks(session, args));
+  if (replica == 2 && arbiter == 0 && !force && !session.confirm(replica_2_question))
     return std::unexpected(Refusal::usage());
   return request(cli_protocol::op::volume_add_brick,
                  {{"volname", volume},
-                  {"bricks", *bricks},
-                  {"replica_count", *replica},
-                  {"arbiter_count", *arbiter},
+                  {"bricks", bricks},
+                  {"replica_count", replica},
+                  {"arbiter_count", arbiter},
                   {"force", force || session.options().wignore}});
 }
 
@@ -72,11 +67,10 @@ Output show_add_brick(const Exchange& exchange) {
 std::expected<std::vector<std::string>, Refusal> parse_old_bricks(Args args) {
   std::vector<std::string> bricks;
   for (const std::string& word : args) {
-    auto brick = require_brick(word, BrickUse::refer);
-    if (!brick) return std::unexpected(std::move(brick).error());
-    if (std::ranges::find(bricks, *brick) != bricks.end())
-      return std::unexpected(Refusal::usage(fmt::format("Duplicate bricks found {}", *brick)));
-    bricks.push_back(*std::move(brick));
+    TRY(std::string brick, require_brick(word, BrickUse::refer));
+    if (std::ranges::find(bricks, brick) != bricks.end())
+      return std::unexpected(Refusal::usage(fmt::format("Duplicate bricks found {}", brick)));
+    bricks.push_back(std::move(brick));
   }
   if (bricks.empty()) return std::unexpected(Refusal::usage());
   return bricks;
@@ -104,13 +98,11 @@ Parsed parse_remove_brick(Session& session, Args args) {
   if (args.size() < 3) return std::unexpected(Refusal::usage());
   const std::string& volume = args[0];
   args = args.subspan(1);
-  const auto replica = take_count(args, "replica", 1);
-  if (!replica) return std::unexpected(replica.error());
+  TRY(const std::int64_t replica, take_count(args, "replica", 1));
   if (args.empty()) return std::unexpected(Refusal::usage());
   const std::string_view action = keyword(args.back(), actions);
   if (action.empty()) return std::unexpected(Refusal::usage());
-  const auto bricks = parse_old_bricks(args.first(args.size() - 1));
-  if (!bricks) return std::unexpected(bricks.error());
+  TRY(const std::vector<std::string> bricks, parse_old_bricks(args.first(args.size() - 1)));
   if (volume == shared_storage && (action == "start" || action == "force") &&
       !session.confirm("Removing brick from the shared storage volume(gluster_shared_storage), "
                        "will affect features like snapshot scheduler, geo-replication and "
@@ -119,7 +111,7 @@ Parsed parse_remove_brick(Session& session, Args args) {
   if (!confirm_remove(session, action)) return std::unexpected(Refusal::declined());
   return request(
       cli_protocol::op::volume_remove_brick,
-      {{"volname", volume}, {"bricks", *bricks}, {"replica_count", *replica}, {"action", action}});
+      {{"volname", volume}, {"bricks", bricks}, {"replica_count", replica}, {"action", action}});
 }
 
 /// Copies `reply` and, on success, puts `message` into op_errstr, where GlusterFS's XML has it.
@@ -185,12 +177,10 @@ Output show_brick_change(const Exchange& exchange, std::string_view prefix) {
 Parsed parse_replace_brick(Session&, Args args) {
   if (args.size() != 5 || args[3] != "commit" || args[4] != "force")
     return std::unexpected(Refusal::usage());
-  const auto source = require_brick(args[1], BrickUse::refer);
-  if (!source) return std::unexpected(source.error());
-  const auto target = require_brick(args[2], BrickUse::refer);
-  if (!target) return std::unexpected(target.error());
+  TRY(const std::string source, require_brick(args[1], BrickUse::refer));
+  TRY(const std::string target, require_brick(args[2], BrickUse::refer));
   return request(cli_protocol::op::volume_replace_brick,
-                 {{"volname", args[0]}, {"source", *source}, {"target", *target}});
+                 {{"volname", args[0]}, {"source", source}, {"target", target}});
 }
 
 Output show_replace_brick(const Exchange& exchange) {
@@ -205,23 +195,20 @@ std::unexpected<Refusal> wrong_reset_option(std::string_view word) {
 /// VOLNAME BRICK start, or VOLNAME BRICK BRICK commit [force]
 Parsed parse_reset_brick(Session&, Args args) {
   if (args.size() < 3 || args.size() > 5) return std::unexpected(Refusal::usage());
-  const auto source = require_brick(args[1], BrickUse::refer);
-  if (!source) return std::unexpected(source.error());
+  TRY(const std::string source, require_brick(args[1], BrickUse::refer));
   std::string target;
   std::string action = "start";
   if (args.size() == 3) {
     if (args[2] != "start") return wrong_reset_option(args[2]);
   } else {
-    const auto brick = require_brick(args[2], BrickUse::refer);
-    if (!brick) return std::unexpected(brick.error());
+    TRY(target, require_brick(args[2], BrickUse::refer));
     if (args[3] != "commit") return wrong_reset_option(args[3]);
     if (args.size() == 5 && args[4] != "force") return wrong_reset_option(args[4]);
-    target = *brick;
     action = args.size() == 5 ? "commit force" : "commit";
   }
   return request(
       cli_protocol::op::volume_reset_brick,
-      {{"volname", args[0]}, {"source", *source}, {"target", target}, {"action", action}});
+      {{"volname", args[0]}, {"source", source}, {"target", target}, {"action", action}});
 }
 
 Output show_reset_brick(const Exchange& exchange) {

@@ -37,9 +37,8 @@ std::expected<nlohmann::json, Refusal> parse_class_change(const std::string& ver
   if (verb != "label" || rest.size() < 2) return std::unexpected(Refusal::usage());
   Words bricks;
   for (const std::string& word : rest.subspan(1)) {
-    auto brick = require_brick(word, BrickUse::refer);
-    if (!brick) return std::unexpected(std::move(brick).error());
-    bricks.push_back(*std::move(brick));
+    TRY(std::string brick, require_brick(word, BrickUse::refer));
+    bricks.push_back(std::move(brick));
   }
   return Fields{{"action", verb}, {"class", rest[0]}, {"bricks", bricks}};
 }
@@ -50,10 +49,9 @@ Parsed parse_class(Session&, Args args) {
     return request(cli_protocol::op::volume_class_list, {{"volname", args[0]}});
   if (args.size() == 2 && args[1] == "status")
     return request(cli_protocol::op::volume_class_status, {{"volname", args[0]}});
-  auto fields = parse_class_change(args[1], args.subspan(2));
-  if (!fields) return std::unexpected(std::move(fields).error());
-  (*fields)["volname"] = args[0];
-  return request(cli_protocol::op::volume_class, *std::move(fields));
+  TRY(auto fields, parse_class_change(args[1], args.subspan(2)));
+  fields["volname"] = args[0];
+  return request(cli_protocol::op::volume_class, std::move(fields));
 }
 
 std::string class_path_text(const nlohmann::json& entry) {

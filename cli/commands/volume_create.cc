@@ -50,7 +50,7 @@ class ShapeParser {
       const std::string_view word = keyword(args_.front(), keywords);
       if (word.empty()) break;
       args_ = args_.subspan(1);
-      if (Checked taken = take(word); !taken) return std::unexpected(std::move(taken).error());
+      TRY_VOID(take(word));
     }
     return shape_;
   }
@@ -185,8 +185,7 @@ class GeometryChooser {
     std::optional<std::int64_t> disperse = shape_.disperse_count;
     std::optional<std::int64_t> redundancy = shape_.redundancy;
     if (shape_.data_count) {
-      if (Checked ok = complete_by_data_count(disperse, redundancy); !ok)
-        return std::unexpected(std::move(ok).error());
+      TRY_VOID(complete_by_data_count(disperse, redundancy));
     }
     if (!disperse && brick_count_ < 3) return wrong("number of bricks must be greater than 2");
     Geometry geometry{.disperse_count = disperse.value_or(brick_count_), .redundancy = 0};
@@ -194,7 +193,7 @@ class GeometryChooser {
     if (!was_given) redundancy = propose_redundancy(geometry.disperse_count);
     if (!redundancy) return wrong();
     geometry.redundancy = *redundancy;
-    if (Checked ok = check(geometry, was_given); !ok) return std::unexpected(std::move(ok).error());
+    TRY_VOID(check(geometry, was_given));
     return geometry;
   }
 
@@ -273,76 +272,63 @@ class GeometryChooser {
 Parsed parse_volume_create(Session& session, Args args) {
   if (args.size() < 2) return wrong();
   const std::string& name = args.front();
-  if (Checked ok = check_new_volume_name(name); !ok) return std::unexpected(std::move(ok).error());
+  TRY_VOID(check_new_volume_name(name));
   args = args.subspan(1);
-  auto shape = ShapeParser(args).parse();
-  if (!shape) return std::unexpected(std::move(shape).error());
+  TRY(const Shape shape, ShapeParser(args).parse());
   if (args.empty()) return wrong();
   const bool says_force = has_last_word(args, "force");
   if (says_force) args = args.first(args.size() - 1);
-  std::string warnings;
-  auto bricks = parse_new_bricks(args, warnings);
-  session.warn(warnings);
-  if (!bricks) return std::unexpected(std::move(bricks).error());
+  TRY(std::vector<std::string> bricks, parse_new_bricks(session, args));
 
   std::string thin_arbiter;
-  if (shape->thin_arbiter) {
-    thin_arbiter = bricks->back();
-    bricks->pop_back();
+  if (shape.thin_arbiter) {
+    thin_arbiter = bricks.back();
+    bricks.pop_back();
   }
   Geometry geometry;
-  if (shape->disperse) {
-    const auto chosen =
-        GeometryChooser(session, *shape, static_cast<std::int64_t>(bricks->size())).choose();
-    if (!chosen) return std::unexpected(chosen.error());
-    geometry = *chosen;
+  if (shape.disperse) {
+    TRY(geometry, GeometryChooser(session, shape, std::ssize(bricks)).choose());
   }
-  if (shape->replica == 2 && !shape->thin_arbiter && !says_force &&
+  if (shape.replica == 2 && !shape.thin_arbiter && !says_force &&
       !session.confirm(replica_2_question))
     return wrong();
-  return Request{.op = std::string(cli_protocol::op::volume_create),
-                 .args = {{"volname", name},
-                          {"bricks", *bricks},
-                          {"replica_count", shape->replica.value_or(1)},
-                          {"arbiter_count", shape->arbiter},
-                          {"thin_arbiter", thin_arbiter},
-                          {"disperse_count", geometry.disperse_count},
-                          {"redundancy_count", geometry.redundancy},
-                          {"stripe_count", shape->stripe.value_or(1)},
-                          {"transport", shape->transport.value_or("tcp")},
-                          {"force", says_force || session.options().wignore}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_create,
+                 {{"volname", name},
+                  {"bricks", bricks},
+                  {"replica_count", shape.replica.value_or(1)},
+                  {"arbiter_count", shape.arbiter},
+                  {"thin_arbiter", thin_arbiter},
+                  {"disperse_count", geometry.disperse_count},
+                  {"redundancy_count", geometry.redundancy},
+                  {"stripe_count", shape.stripe.value_or(1)},
+                  {"transport", shape.transport.value_or("tcp")},
+                  {"force", says_force || session.options().wignore}});
 }
 
 Parsed parse_add_class_bricks(Session& session, const std::string& volume, Args args) {
   if (args.empty()) return wrong();
   const std::string& name = args.front();
   args = args.subspan(1);
-  auto shape = ShapeParser(args, 1).parse();
-  if (!shape) return std::unexpected(std::move(shape).error());
-  if (shape->stripe || shape->transport || shape->thin_arbiter)
+  TRY(const Shape shape, ShapeParser(args, 1).parse());
+  if (shape.stripe || shape.transport || shape.thin_arbiter)
     return wrong("a class cannot have a stripe count, a transport or a thin arbiter of its own");
   const bool says_force = has_last_word(args, "force");
   if (says_force) args = args.first(args.size() - 1);
   if (args.empty()) return wrong();
-  std::string warnings;
-  auto bricks = parse_new_bricks(args, warnings);
-  session.warn(warnings);
-  if (!bricks) return std::unexpected(std::move(bricks).error());
-  const auto geometry =
-      shape->disperse
-          ? GeometryChooser(session, *shape, static_cast<std::int64_t>(bricks->size())).choose()
-          : Geometry{};
-  if (!geometry) return std::unexpected(geometry.error());
-  if (shape->replica == 2 && !says_force && !session.confirm(replica_2_question)) return wrong();
+  TRY(const std::vector<std::string> bricks, parse_new_bricks(session, args));
+  Geometry geometry;
+  if (shape.disperse) {
+    TRY(geometry, GeometryChooser(session, shape, std::ssize(bricks)).choose());
+  }
+  if (shape.replica == 2 && !says_force && !session.confirm(replica_2_question)) return wrong();
   return request(cli_protocol::op::volume_add_class_bricks,
                  {{"volname", volume},
                   {"class", name},
-                  {"bricks", *bricks},
-                  {"replica_count", shape->replica.value_or(0)},
-                  {"arbiter_count", shape->arbiter},
-                  {"disperse_count", geometry->disperse_count},
-                  {"redundancy_count", geometry->redundancy},
+                  {"bricks", bricks},
+                  {"replica_count", shape.replica.value_or(0)},
+                  {"arbiter_count", shape.arbiter},
+                  {"disperse_count", geometry.disperse_count},
+                  {"redundancy_count", geometry.redundancy},
                   {"force", says_force || session.options().wignore}});
 }
 

@@ -23,21 +23,19 @@ std::expected<bool, Refusal> parse_force(Args args) {
 }
 
 Parsed parse_start(Session&, Args args) {
-  const auto force = parse_force(args);
-  if (!force) return std::unexpected(force.error());
-  return request(cli_protocol::op::volume_start, {{"volname", args[0]}, {"force", *force}});
+  TRY(const bool force, parse_force(args));
+  return request(cli_protocol::op::volume_start, {{"volname", args[0]}, {"force", force}});
 }
 
 Parsed parse_stop(Session& session, Args args) {
-  const auto force = parse_force(args);
-  if (!force) return std::unexpected(force.error());
+  TRY(const bool force, parse_force(args));
   const char* question =
       args[0] == shared_storage
           ? "Stopping the shared storage volume(gluster_shared_storage), will affect features like "
             "snapshot scheduler, geo-replication and NFS-Ganesha. Do you still want to continue?"
           : "Stopping volume will make its data inaccessible. Do you want to continue?";
   if (!session.confirm(question)) return std::unexpected(Refusal::declined());
-  return request(cli_protocol::op::volume_stop, {{"volname", args[0]}, {"force", *force}});
+  return request(cli_protocol::op::volume_stop, {{"volname", args[0]}, {"force", force}});
 }
 
 Parsed parse_delete(Session& session, Args args) {

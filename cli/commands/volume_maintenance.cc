@@ -99,9 +99,7 @@ Parsed parse_log(Session&, Args args) {
     return std::unexpected(Refusal::usage());
   std::string brick;
   if (args.size() == 3) {
-    auto parsed = require_brick(args[2], BrickUse::refer);
-    if (!parsed) return std::unexpected(std::move(parsed).error());
-    brick = *std::move(parsed);
+    TRY(brick, require_brick(args[2], BrickUse::refer));
   }
   return request(cli_protocol::op::volume_log_rotate, {{"volname", args[0]}, {"brick", brick}});
 }

@@ -19,9 +19,8 @@ using Json = nlohmann::json;
 
 Parsed confirmed_set_request(Session& session, const std::string& volume, Json options) {
   for (const Json& option : options) {
-    const Confirmed confirmed = confirm_option_retention(session, volume, option.value("key", ""),
-                                                         option.value("value", ""));
-    if (!confirmed) return std::unexpected(confirmed.error());
+    TRY_VOID(confirm_option_retention(session, volume, option.value("key", ""),
+                                      option.value("value", "")));
   }
   return request(cli_protocol::op::volume_set,
                  {{"volname", volume}, {"options", std::move(options)}});
@@ -29,8 +28,7 @@ Parsed confirmed_set_request(Session& session, const std::string& volume, Json o
 
 /// glusterd reads the group's file, so that the CLI need not know its directory.
 Parsed parse_group(Session& session, const std::string& volume, const std::string& group) {
-  const Request question{
-      .op = std::string(cli_protocol::op::option_group), .args = {{"group", group}}, .command = ""};
+  const Request question = request(cli_protocol::op::option_group, {{"group", group}});
   Result<Reply> answer = session.call(question);
   if (!answer) return std::unexpected(session.no_answer(answer.error()));
   if (answer->op_ret != 0) return std::unexpected(Refusal::failure(answer->op_errstr));
@@ -114,9 +112,7 @@ Output show_set(const Exchange& exchange) {
 Parsed parse_get(Session&, Args args) {
   if (args.size() != 2 || args[0].empty() || args[1].empty())
     return std::unexpected(Refusal::usage());
-  return Request{.op = std::string(cli_protocol::op::volume_get),
-                 .args = {{"volname", args[0]}, {"key", args[1]}},
-                 .command = ""};
+  return request(cli_protocol::op::volume_get, {{"volname", args[0]}, {"key", args[1]}});
 }
 
 std::string shown_value(const Json& option) {
@@ -156,11 +152,9 @@ Parsed parse_reset(Session& session, Args args) {
   const bool force = args.size() > 1 && args.back() == "force";
   if (args.size() == 3 && !force) return std::unexpected(Refusal::usage());
   const std::string key = args.size() - (force ? 1 : 0) == 2 ? args[1] : "";
-  if (const Confirmed confirmed = confirm_reset_retention(session, args[0], key); !confirmed)
-    return std::unexpected(confirmed.error());
-  return Request{.op = std::string(cli_protocol::op::volume_reset),
-                 .args = {{"volname", args[0]}, {"key", key}, {"force", force}},
-                 .command = ""};
+  TRY_VOID(confirm_reset_retention(session, args[0], key));
+  return request(cli_protocol::op::volume_reset,
+                 {{"volname", args[0]}, {"key", key}, {"force", force}});
 }
 
 Output show_reset(const Exchange& exchange) {

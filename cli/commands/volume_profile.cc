@@ -76,8 +76,7 @@ class TopParser {
     while (!args_.empty()) {
       const std::string word = args_.front();
       args_ = args_.subspan(1);
-      std::expected<void, Refusal> taken = take(word);
-      if (!taken) return std::unexpected(std::move(taken).error());
+      TRY_VOID(take(word));
     }
     if ((block_size_ != 0) != (block_count_ != 0))
       return std::unexpected(Refusal::usage("Need to give both 'bs' and 'count'"));
@@ -102,9 +101,7 @@ class TopParser {
     const std::string value = args_.front();
     args_ = args_.subspan(1);
     if (word == "brick" && !nfs_) {
-      auto brick = require_brick(value, BrickUse::refer);
-      if (!brick) return std::unexpected(std::move(brick).error());
-      brick_ = *std::move(brick);
+      TRY(brick_, require_brick(value, BrickUse::refer));
       return {};
     }
     if (word == "list-cnt") {
@@ -145,11 +142,10 @@ Parsed parse_top(Session&, Args args) {
   if (args.size() < 2) return std::unexpected(Refusal::usage());
   const std::string_view verb = keyword(args[1], verbs);
   if (verb.empty()) return std::unexpected(Refusal::usage());
-  auto parsed = TopParser(args.subspan(2), verb.ends_with("-perf")).parse();
-  if (!parsed) return std::unexpected(std::move(parsed).error());
-  (*parsed)["volname"] = args[0];
-  (*parsed)["what"] = verb;
-  return request(cli_protocol::op::volume_top, *std::move(parsed));
+  TRY(nlohmann::json parsed, TopParser(args.subspan(2), verb.ends_with("-perf")).parse());
+  parsed["volname"] = args[0];
+  parsed["what"] = verb;
+  return request(cli_protocol::op::volume_top, std::move(parsed));
 }
 
 Output show_top(const Exchange& exchange) {

@@ -21,10 +21,9 @@ Parsed parse_spare(Session&, Args args) {
   const bool force = args.size() == 4 && args[3] == "force";
   const bool adds = (args.size() == 3 || force) && args[1] == "add";
   if (!adds && (args.size() != 3 || args[1] != "remove")) return std::unexpected(Refusal::usage());
-  const auto brick = require_brick(args[2], adds ? BrickUse::create : BrickUse::refer);
-  if (!brick) return std::unexpected(brick.error());
+  TRY(const std::string brick, require_brick(args[2], adds ? BrickUse::create : BrickUse::refer));
   return request(adds ? cli_protocol::op::volume_add_spare : cli_protocol::op::volume_remove_spare,
-                 {{"volname", args[0]}, {"brick", *brick}, {"force", force}});
+                 {{"volname", args[0]}, {"brick", brick}, {"force", force}});
 }
 
 Output xml_spares(const Reply& reply) {

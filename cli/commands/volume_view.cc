@@ -86,9 +86,8 @@ std::string_view impossible_detail(std::string_view process, std::string_view wh
 }
 
 Request status_request(std::string_view volume, std::string_view process, std::string_view what) {
-  return {.op = std::string(cli_protocol::op::volume_status),
-          .args = {{"volname", volume}, {"process", process}, {"what", what}},
-          .command = ""};
+  return request(cli_protocol::op::volume_status,
+                 {{"volname", volume}, {"process", process}, {"what", what}});
 }
 
 Parsed parse_volume_status(Session&, Args args) {

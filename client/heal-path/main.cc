@@ -4,9 +4,9 @@
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
-#include <ranges>
 
 #include "client/journal/connection.h"
+#include "core/text_parts.h"
 #include "protocol/brick/path_heal.h"
 #include "protocol/fops/file_client.h"
 
@@ -18,9 +18,7 @@ Result<bool> look_up_directory(Xlator& top, std::string_view path) {
   const FileClient volume(top, Call{.pid = pids::no_root_squash});
   InodePtr directory = top.inodes().root();
   TRY_VOID(volume.perform(Lookup{.loc = Loc::of(directory)}));
-  for (const auto part : std::views::split(path, '/')) {
-    const std::string_view name(part.begin(), part.end());
-    if (name.empty()) continue;
+  for (const std::string_view name : nonempty_parts(path, '/')) {
     if (name.size() > NAME_MAX) return false;
     TRY(const auto found, volume.find(Lookup{.loc = Loc::of(directory, name)}));
     if (!found || !found->stat.is_dir()) return false;

@@ -5,7 +5,6 @@
 #include <pwd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <cstdio>
 #include <ctime>
@@ -23,6 +22,7 @@
 #include "client/journal/connection.h"
 #include "client/journal/volume_tree.h"
 #include "core/name_text.h"
+#include "core/text_parts.h"
 #include "core/units.h"
 #include "protocol/json/bytes.h"
 
@@ -65,8 +65,7 @@ Result<std::span<const std::string>> take_time(std::span<const std::string> word
 
 Result<std::uint32_t> parse_user(const std::string& text) {
   std::uint32_t uid = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), uid);
-  if (error == std::errc() && *end == '\0') return uid;
+  if (parse_whole(text, uid)) return uid;
   if (const passwd* user = ::getpwnam(text.c_str())) return user->pw_uid;
   return fail(Errno::ok, {}, fmt::format("this node has no user {}; give the uid", text));
 }

@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <cstdio>
 #include <ctime>
@@ -29,6 +28,7 @@
 #include "client/recycle/contents.h"
 #include "client/recycle/restore.h"
 #include "client/recycle/system.h"
+#include "core/text_parts.h"
 #include "core/units.h"
 #include "protocol/recycle.h"
 
@@ -92,8 +92,7 @@ Result<Void> set_period(Request& request, const char* since, const char* until) 
 Result<uid_t> parse_user(const std::string& text) {
   if (const passwd* user = ::getpwnam(text.c_str())) return user->pw_uid;
   uid_t uid = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), uid);
-  if (error == std::errc() && *end == '\0') return uid;
+  if (parse_whole(text, uid)) return uid;
   return fail(Errno::inval, {}, fmt::format("there is no user \"{}\"", text));
 }
 

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <memory>
 
+#include "core/text_parts.h"
 #include "core/units_text.h"
 #include "glusterd/store/file_ops.h"
 #include "rpc/tls/tls.h"
@@ -43,10 +44,8 @@ std::string presented_token(std::string_view authorization) {
 /// Finds NAME=VALUE in a list such as a Cookie header or a form. Returns "" if it is missing.
 std::string_view listed_value(std::string_view list, char separator, std::string_view name) {
   while (!list.empty()) {
-    const std::size_t end = std::min(list.find(separator), list.size());
-    std::string_view item = units::trimmed(list.substr(0, end));
+    std::string_view item = units::trimmed(take_until(list, separator));
     if (units::take(item, name) && units::take(item, "=")) return item;
-    list.remove_prefix(std::min(end + 1, list.size()));
   }
   return {};
 }

@@ -12,11 +12,6 @@ namespace {
 
 using Json = nlohmann::json;
 
-bool lies_in(const std::string& path, const std::string& directory) {
-  return path.starts_with(directory) &&
-         (path.size() == directory.size() || path[directory.size()] == '/');
-}
-
 /// GlusterFS refuses to start the bricks of a volume that has an option unknown to it.
 bool is_own_option(const std::string& key) {
   const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
@@ -89,11 +84,11 @@ Outcome<std::string> check_target(std::string given, const std::string& working_
   if (!given.starts_with('/') || given.find('\n') != std::string::npos)
     return refuse(fmt::format("{}: give the absolute path of a new directory", given));
   const std::string target = real_path_of(given);
-  if (lies_in(target, real_path_of(working_directory)))
+  if (is_inside(target, real_path_of(working_directory)))
     return refuse(
         fmt::format("{} is inside glusterd's working directory; choose another place", target));
   for (const Brick& brick : bricks)
-    if (lies_in(target, real_path_of(brick.path)))
+    if (is_inside(target, real_path_of(brick.path)))
       return refuse(fmt::format("{} is inside the brick {}; choose another place", target,
                                 brick_name(brick)));
   TRY(const std::vector<std::string> names, or_refuse(list_directory(target)));

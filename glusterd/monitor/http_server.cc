@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "glusterd/pool/frames.h"
+#include "rpc/server.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -70,17 +71,10 @@ Result<Void> HttpServer::listen(const Endpoint& endpoint, const TransportOptions
 }
 
 void HttpServer::accept_all(Listener& listener, const TransportOptions& options) {
-  for (;;) {
-    Result<std::unique_ptr<Transport>> accepted = listener.accept();
-    if (accepted) {
-      nursery_.spawn([this, transport = std::move(*accepted), options]() mutable {
-        serve(std::move(transport), options);
-      });
-      continue;
-    }
-    if (accepted.error() == Errno::canceled) return;
-    log_.error("{}; trying again in a second", describe(accepted.error()));
-    if (this_fiber::sleep_for(seconds(1)) == Wake::canceled) return;
+  while (std::unique_ptr<Transport> accepted = next_connection(listener, log_)) {
+    nursery_.spawn([this, transport = std::move(accepted), options]() mutable {
+      serve(std::move(transport), options);
+    });
   }
 }
 

@@ -73,10 +73,9 @@ Outcome<Void> check_top_bounds(const Fields& fields) {
 
 Outcome<Json> top(Services& services, const Fields& fields) {
   TRY_VOID(check_top_bounds(fields));
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const Volume volume, volume_named(services, name));
+  TRY(const Volume volume, volume_of(services, fields));
   if (volume.status != VolumeStatus::started)
-    return refuse(fmt::format("Volume {} is not started.", name));
+    return refuse(fmt::format("Volume {} is not started.", volume.name));
   TRY_VOID(check_nfs(fields));
   Json question = {{"action", "top"}};
   TRY(question["what"], fields.text("what"));
@@ -86,7 +85,7 @@ Outcome<Json> top(Services& services, const Fields& fields) {
   TRY(const std::string brick, fields.text("brick"));
   const std::vector<Brick> bricks = services.bricks.reachable_bricks(volume, brick);
   if (bricks.empty())
-    return refuse(fmt::format("Brick {} is not on this node in volume {}", brick, name));
+    return refuse(fmt::format("Brick {} is not on this node in volume {}", brick, volume.name));
   return gather(services, volume, bricks, question);
 }
 

@@ -89,10 +89,9 @@ nlohmann::json qos_usage(const nlohmann::json& before, const nlohmann::json& aft
 
 /// Measures for a second. Suspends.
 Outcome<nlohmann::json> qos_status(Services& services, const Fields& fields) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const Volume volume, volume_named(services, name));
+  TRY(const Volume volume, volume_of(services, fields));
   if (volume.status != VolumeStatus::started)
-    return refuse(fmt::format("Volume {} is not started.", name));
+    return refuse(fmt::format("Volume {} is not started.", volume.name));
   const auto sample = [&] {
     return services.bricks.ask(volume, volume.bricks, msg::brick_status, {{"what", "qos"}});
   };

@@ -165,16 +165,16 @@ Outcome<Json> report_s3_gateway(Services& services, const Fields& fields) {
 }
 
 Outcome<Json> s3_status(Services& services, const Fields& fields) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const Volume volume, volume_named(services, name));
-  const S3Gateway gateway = services.cluster.state().settings.s3_gateway_of(name);
+  TRY(const Volume volume, volume_of(services, fields));
+  const S3Gateway gateway = services.cluster.state().settings.s3_gateway_of(volume.name);
   std::vector<Pool::Node> nodes;
   if (gateway.is_enabled()) nodes = all_nodes(services);
   std::ranges::sort(nodes, {}, &Pool::Node::name);
   const std::vector<Json> rows = parallel(nodes, [&](const Pool::Node& node) {
     Json row = {{"pid", -1}, {"failure", "the volume is not started"}};
     if (volume.status == VolumeStatus::started)
-      row = service_on(services, node, cli_protocol::op::volume_s3_node, {{"volname", name}}, row);
+      row = service_on(services, node, cli_protocol::op::volume_s3_node, {{"volname", volume.name}},
+                       row);
     row["node"] = node.name();
     row["url"] = s3_url(volume, gateway.port, node.name());
     return row;

@@ -25,10 +25,9 @@ struct SalvageAnswers {
 /// Suspends.
 Outcome<SalvageAnswers> ask_about_salvage(Services& services, const Fields& fields,
                                           const salvage::Request& request) {
-  TRY(const std::string name, fields.text("volname"));
-  TRY(const Volume volume, volume_named(services, name));
+  TRY(const Volume volume, volume_of(services, fields));
   if (volume.status != VolumeStatus::started)
-    return refuse(fmt::format("volume {} is not started; start it first", name));
+    return refuse(fmt::format("volume {} is not started; start it first", volume.name));
   const Json question = {{"action", "salvage"},
                          {"verb", request.verb},
                          {"gfid", request.gfid.text()},

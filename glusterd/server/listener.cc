@@ -8,6 +8,7 @@
 
 #include "glusterd/pool/links.h"
 #include "protocol/provisioner/login.h"
+#include "rpc/server.h"
 #include "rpc/tls/secure_access.h"
 
 namespace ashlar::glusterd {
@@ -56,19 +57,11 @@ Result<Void> ManagementListener::listen(const Endpoint& endpoint) {
 }
 
 void ManagementListener::accept_all(Listener& listener) {
-  for (;;) {
-    Result<std::unique_ptr<Transport>> accepted = listener.accept();
-    if (accepted) {
-      const bool is_unix_socket = (*accepted)->peer().host.empty();
-      nursery_.spawn([this, is_unix_socket, transport = std::move(*accepted)]() mutable {
-        is_unix_socket ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
-      });
-      continue;
-    }
-    if (accepted.error() == Errno::canceled) return;
-    // Most likely the process is out of descriptors, which closing connections will free.
-    log_.error("{}; trying again in a second", describe(accepted.error()));
-    if (this_fiber::sleep_for(std::chrono::seconds(1)) == Wake::canceled) return;
+  while (std::unique_ptr<Transport> accepted = next_connection(listener, log_)) {
+    const bool is_unix_socket = accepted->peer().host.empty();
+    nursery_.spawn([this, is_unix_socket, transport = std::move(accepted)]() mutable {
+      is_unix_socket ? serve(std::move(transport), nullptr) : serve_remote(std::move(transport));
+    });
   }
 }
 

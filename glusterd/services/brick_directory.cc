@@ -26,6 +26,7 @@
 #include "core/usable_space.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/store/file_ops.h"
 #include "protocol/brick/security_xattrs.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
@@ -215,11 +216,6 @@ Outcome<BrickXattrs> xattrs_of(const Brick& brick) {
   const Result<BrickXattrs> xattrs = BrickXattrs::of_root(brick.path);
   if (!xattrs) return refuse(xattrs.error().detail);
   return *xattrs;
-}
-
-bool is_inside(const std::string& path, const std::string& directory) {
-  return path.starts_with(directory) &&
-         (path.size() == directory.size() || path[directory.size()] == '/');
 }
 
 }  // namespace

@@ -142,9 +142,7 @@ class StoredCopy {
   }
 
   Result<std::set<std::string>> corrupted_files() const {
-    const Result<std::string> state = read_file(root_ + "/.glusterfs/checksums/scrub");
-    if (!state && state.error() != Errno::noent) return std::unexpected(state.error());
-    const std::string text = state.value_or("");
+    TRY(const std::string text, read_if_there(root_ + "/.glusterfs/checksums/scrub"));
     std::set<std::string> gfids;
     // Only the lines of the damage list decode.
     for (const auto line : std::views::split(text, '\n'))

@@ -36,11 +36,7 @@ std::string CreationJournal::file_of(const Gfid& volume_id) const {
 }
 
 Result<KeyValues> CreationJournal::load(const Gfid& volume_id) const {
-  const std::string file = file_of(volume_id);
-  const Result<std::string> text = read_file(file);
-  if (text) return parse_key_values(*text, file);
-  if (text.error() == Errno::noent) return KeyValues{};
-  return std::unexpected(text.error());
+  return read_key_values(file_of(volume_id));
 }
 
 Result<Void> CreationJournal::begin(const Gfid& volume_id, const std::vector<Brick>& claimed) {

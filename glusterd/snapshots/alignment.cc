@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "core/text_parts.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/snapshot.h"
@@ -25,9 +26,7 @@ namespace {
 constexpr Nanos change_skew_max = std::chrono::milliseconds(100);
 
 std::vector<std::string> sorted_change_ids(const nlohmann::json& reply, const char* field) {
-  const std::string text = text_in(reply, field);
-  std::vector<std::string> ids;
-  for (const auto id : std::views::split(text, ' ')) ids.emplace_back(id.begin(), id.end());
+  std::vector<std::string> ids = split_at<std::string>(text_in(reply, field), ' ');
   std::ranges::sort(ids);
   return ids;
 }

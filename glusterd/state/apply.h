@@ -62,11 +62,6 @@ Outcome<Change> apply_command(ClusterState& state, const AddConsoleToken& comman
 Outcome<Change> apply_command(ClusterState& state, const RemoveConsoleToken& command);
 Outcome<Change> apply_command(ClusterState& state, const SetMute& command);
 
-/// The names of the volumes that have S3 settings but do not exist.
-std::vector<std::string> orphaned_s3_gateways(const ClusterState& state);
-/// The same for provisioners, and for grants.
-std::vector<std::string> orphaned_provisioners(const ClusterState& state);
-std::vector<std::string> orphaned_grants(const ClusterState& state);
 /// errors  the command would leave a volume of a secured pool with RDMA alone
 Outcome<Void> check_transport_is_secure(const ClusterState& state, const Command& command);
 

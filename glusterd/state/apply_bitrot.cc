@@ -1,10 +1,10 @@
 // State transitions of volume bitrot. The refusals have GlusterFS's texts.
 #include <fmt/format.h>
 
-#include <charconv>
 #include <string>
 #include <string_view>
 
+#include "core/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/volume_options.h"
 
@@ -27,8 +27,7 @@ bool is_allowed(const BitrotSetting& setting, const std::string& value) {
   if (!setting.values.empty())
     return !value.contains(' ') && setting.values.contains(fmt::format(" {} ", value));
   int number = 0;
-  const char* end = value.data() + value.size();
-  return std::from_chars(value.data(), end, number).ptr == end && number > 0;
+  return parse_whole(value, number) && number > 0;
 }
 
 Outcome<Void> change_bitrot(VolumeRecord& record, const SetBitrot& command) {
@@ -74,8 +73,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command) {
   TRY(VolumeRecord * record, get_mutable(state, command.volume));
   TRY_VOID(check_bitrot(record->volume, command.verb != "enable"));
   TRY_VOID(change_bitrot(*record, command));
-  ++record->volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return Change{.volumes = {command.volume}};
 }
 

@@ -127,8 +127,7 @@ Outcome<Change> add_class_bricks(ClusterState& state, VolumeRecord& record,
   TRY_VOID(check_places(state, command.node_names, bricks));
   insert_bricks(volume, bricks, 0);
   adopt_first_geometry(volume);
-  ++volume.version;
-  update_op_versions(record);
+  finish_change(record);
   return Change{.volumes = {volume.name}};
 }
 
@@ -330,8 +329,7 @@ Outcome<Change> apply_command(ClusterState& state, const AddBricks& command) {
   volume.bricks = std::move(grown.bricks);
   if (is_raise) set_replica(record, wanted);
   fit_thin_arbiters(volume);
-  ++volume.version;
-  update_op_versions(record);
+  finish_change(record);
   return Change{.volumes = {volume.name}};
 }
 
@@ -355,8 +353,7 @@ Outcome<Change> apply_command(ClusterState& state, const RemoveBricks& command) 
   adopt_first_geometry(volume);
   if (loss > 0) set_replica(*record, {.replica = command.replica});
   fit_thin_arbiters(volume);
-  ++volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return Change{.volumes = {volume.name}};
 }
 

@@ -175,8 +175,7 @@ Outcome<Change> apply_command(ClusterState& state, const ChangeGeorep& command) 
     TRY_VOID(command.verb == "create" ? create_session(next, command)
                                       : change_session(next, command));
   }
-  ++next.volume.version;
-  update_op_versions(next);
+  finish_change(next);
   *current = std::move(next);
   return Change{.volumes = {command.volume}};
 }

@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "core/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
@@ -70,8 +70,7 @@ std::string restart_message(const OptionSetting& setting) {
 
 Outcome<Void> raise_op_version(ClusterState& state, const std::string& value) {
   std::uint32_t wanted = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), wanted);
-  if (error != std::errc{} || end != value.data() + value.size()) {
+  if (!parse_whole(value, wanted)) {
     return refuse(
         fmt::format("invalid number format \"{}\" in option \"cluster.op-version\"", value));
   }
@@ -201,8 +200,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetOptions& command) {
     return refuse("Commit failed on localhost. Please check log file for details.");
   }
   TRY_VOID(check_georep_options(*current, next));
-  ++next.volume.version;
-  update_op_versions(next);
+  finish_change(next);
   *current = std::move(next);
   return change;
 }
@@ -227,8 +225,7 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) 
     *record = before;
     return std::unexpected(std::move(fits).error());
   }
-  ++record->volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return change;
 }
 
@@ -257,8 +254,7 @@ Outcome<Change> apply_command(ClusterState& state, const ProfileVolume& command)
 Outcome<Change> apply_command(ClusterState& state, const SwitchGranularHeal& command) {
   TRY(VolumeRecord * record, get_mutable(state, command.volume));
   set_option(*record, "cluster.granular-entry-heal", command.is_on ? "enable" : "disable");
-  ++record->volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return Change{.volumes = {command.volume}};
 }
 

@@ -31,13 +31,6 @@ Outcome<Void> check_provisioner(const Provisioner& one) {
 
 }  // namespace
 
-std::vector<std::string> orphaned_provisioners(const ClusterState& state) {
-  std::vector<std::string> volumes;
-  for (const auto& [volume, provisioners] : state.settings.provisioners)
-    if (state.find(volume) == nullptr) volumes.push_back(volume);
-  return volumes;
-}
-
 Outcome<Change> apply_command(ClusterState& state, const AddProvisioner& command) {
   TRY_VOID(state.get(command.volume));
   TRY_VOID(check_provisioner(command.provisioner));

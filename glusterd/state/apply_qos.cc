@@ -41,8 +41,7 @@ Outcome<Change> apply_command(ClusterState& state, const SetQosRule& command) {
     drop_option(*record, "qos.rules");
   else
     set_option(*record, "qos.rules", qos::encode(rules));
-  ++record->volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return Change{.volumes = {command.volume}};
 }
 

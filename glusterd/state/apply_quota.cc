@@ -31,8 +31,7 @@ Outcome<Change> apply_command(ClusterState& state, const SwitchQuota& command) {
   for (const char* key : {"features.quota", "features.inode-quota"})
     set_option(*record, key, command.is_on ? "on" : "off");
   if (command.is_on) set_option(*record, "features.quota-deem-statfs", "on");
-  ++volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   return Change{.volumes = {command.volume}};
 }
 

@@ -39,13 +39,6 @@ Outcome<Void> check_access_key(const s3::AccessKey& key) {
 
 }  // namespace
 
-std::vector<std::string> orphaned_s3_gateways(const ClusterState& state) {
-  std::vector<std::string> volumes;
-  for (const auto& [volume, gateway] : state.settings.s3_gateways)
-    if (state.find(volume) == nullptr) volumes.push_back(volume);
-  return volumes;
-}
-
 Outcome<Change> apply_command(ClusterState& state, const SwitchS3& command) {
   TRY_VOID(state.get(command.volume));
   S3Gateway gateway = state.settings.s3_gateway_of(command.volume);

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 
+#include "core/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "volfiles/option_value.h"
@@ -129,9 +129,7 @@ Outcome<Void> prepare_clone(const ClusterState& state, Snapshot& clone) {
 Outcome<std::uint32_t> parse_snapshot_limit(const std::string& key, const std::string& text,
                                             std::uint32_t maximum) {
   std::uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error == std::errc{} && end == text.data() + text.size() && value >= 1 && value <= maximum)
-    return value;
+  if (parse_whole(text, value) && value >= 1 && value <= maximum) return value;
   return refuse(fmt::format("Invalid {} {}. Expected range 1 - {}", key, text, maximum), EINVAL);
 }
 
@@ -286,8 +284,7 @@ Outcome<Change> apply_command(ClusterState& state, const RestoreSnapshot& comman
   snapshot->id_after_restore = volume.id = command.volume_id;
   volume.restored_from = snapshot->id;
   if (snapshot->is_sharded) set_option(*record, "features.shard", "on");
-  ++volume.version;
-  update_op_versions(*record);
+  finish_change(*record);
   std::vector<Shared<Snapshot>>& list = state.snapshot_catalog.list;
   const auto place = std::ranges::find(list, snapshot->id, &Snapshot::id);
   std::rotate(place, place + 1, list.end());

@@ -4,16 +4,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
+
+#include "core/text_parts.h"
 
 namespace ashlar::glusterd {
 
 Result<KeyValues> parse_key_values(std::string_view text, std::string_view file) {
   KeyValues pairs;
   for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const std::string_view line = take_until(text, '\n');
     if (line.empty()) continue;
     const std::size_t equals = line.find('=');
     if (equals == std::string_view::npos || equals == 0) {
@@ -56,8 +55,7 @@ Result<std::uint64_t> number_value(const KeyValues& pairs, std::string_view key,
     return fail(Errno::inval, "glusterd", fmt::format("{}: the line {}=… is missing", file, key));
   }
   std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size() || number > maximum) {
+  if (!parse_whole(*text, number) || number > maximum) {
     return fail(Errno::inval, "glusterd",
                 fmt::format("{}: {}={} is not a number from 0 to {}", file, key, *text, maximum));
   }

@@ -10,26 +10,36 @@
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
+namespace {
+
+/// The names of the volumes that have an entry in `by_volume` but do not exist.
+std::vector<std::string> orphans_in(const ClusterState& state, const auto& by_volume) {
+  std::vector<std::string> volumes;
+  for (const auto& [volume, entry] : by_volume)
+    if (state.find(volume) == nullptr) volumes.push_back(volume);
+  return volumes;
+}
+
+}  // namespace
 
 Outcome<Change> ClusterState::apply(const Command& command) {
   // A crash can separate the deletion of a volume from that of its keys. A new volume of the same
   // name must not inherit them.
-  const std::vector<std::string> orphaned_before = orphaned_s3_gateways(*this);
-  const std::vector<std::string> tokens_before = orphaned_provisioners(*this);
-  const std::vector<std::string> grants_before = orphaned_grants(*this);
+  const std::vector<std::string> orphaned_before = orphans_in(*this, settings.s3_gateways);
+  const std::vector<std::string> tokens_before = orphans_in(*this, settings.provisioners);
+  const std::vector<std::string> grants_before = orphans_in(*this, settings.access.grants);
   TRY_VOID(check_transport_is_secure(*this, command));
   TRY(Change change,
       std::visit([this](const auto& one) { return apply_command(*this, one); }, command));
   if (drop_used_spares(*this)) change.settings = true;
-  for (const std::vector<std::string>& orphaned : {orphaned_before, orphaned_s3_gateways(*this)})
-    for (const std::string& volume : orphaned)
-      if (settings.s3_gateways.erase(volume) > 0) change.settings = true;
-  for (const std::vector<std::string>& orphaned : {tokens_before, orphaned_provisioners(*this)})
-    for (const std::string& volume : orphaned)
-      if (settings.provisioners.erase(volume) > 0) change.settings = true;
-  for (const std::vector<std::string>& orphaned : {grants_before, orphaned_grants(*this)})
-    for (const std::string& volume : orphaned)
-      if (settings.access.grants.erase(volume) > 0) change.settings = true;
+  const auto drop_orphans = [&](auto& by_volume, const std::vector<std::string>& before) {
+    for (const std::vector<std::string>& orphaned : {before, orphans_in(*this, by_volume)})
+      for (const std::string& volume : orphaned)
+        if (by_volume.erase(volume) > 0) change.settings = true;
+  };
+  drop_orphans(settings.s3_gateways, orphaned_before);
+  drop_orphans(settings.provisioners, tokens_before);
+  drop_orphans(settings.access.grants, grants_before);
   return change;
 }
 
@@ -99,6 +109,11 @@ void update_op_versions(VolumeRecord& record) {
     }
   }
   volume.op_version = std::max(volume.op_version, volume.client_op_version);
+}
+
+void finish_change(VolumeRecord& record) {
+  ++record.volume.version;
+  update_op_versions(record);
 }
 
 const Brick* find_brick(const Volume& volume, std::string_view name) {

@@ -113,6 +113,8 @@ void drop_option(VolumeRecord& record, const std::string& key);
 
 /// Computes op_version and client_op_version from the options in use.
 void update_op_versions(VolumeRecord& record);
+/// Raises the version of a volume that a command has changed, and updates its op-versions.
+void finish_change(VolumeRecord& record);
 
 /// The option cluster.spare-after; zero if bricks are not replaced automatically.
 std::chrono::seconds spare_after(const Volume& volume);

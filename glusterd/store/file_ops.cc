@@ -106,6 +106,22 @@ Result<Void> remove_tree(FileOps& ops, const std::string& path) {
   return ops.remove_directory(path);
 }
 
+Result<std::string> read_if_there(const std::string& path) {
+  Result<std::string> text = read_file(path);
+  if (!text && text.error() == Errno::noent) return std::string();
+  return text;
+}
+
+Result<KeyValues> read_key_values(const std::string& path) {
+  TRY(const std::string text, read_if_there(path));
+  return parse_key_values(text, path);
+}
+
+bool is_inside(const std::string& path, const std::string& directory) {
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
 bool is_directory(const std::string& path) {
   struct stat status{};
   return ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode);

@@ -10,6 +10,7 @@
 
 #include "core/files.h"
 #include "core/result.h"
+#include "glusterd/state/key_values.h"
 
 namespace ashlar::glusterd {
 
@@ -112,7 +113,14 @@ Result<Void> replace_file(FileOps& ops, const std::string& path, std::string_vie
 /// Removes the directory and all below it, which must be plain files and directories.
 Result<Void> remove_tree(FileOps& ops, const std::string& path);
 
+/// As read_file(), but a missing file reads as empty.
+Result<std::string> read_if_there(const std::string& path);
+/// Parses a `key=value` file. A missing file has no pairs.
+Result<KeyValues> read_key_values(const std::string& path);
+
 bool is_directory(const std::string& path);
+/// Whether `path` is `directory` or below it. Compares only the texts.
+bool is_inside(const std::string& path, const std::string& directory);
 
 /// Returns the current errno as an Error with the text "CALL PATH".
 std::unexpected<Error> fail_errno(std::string_view call, const std::string& path);

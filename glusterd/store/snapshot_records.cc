@@ -11,25 +11,17 @@
 namespace ashlar::glusterd {
 namespace {
 
-// GlusterFS leaves files out if it stops while taking a snapshot, so a missing file reads as empty.
-Result<KeyValues> read_snapshot_file(const std::string& file) {
-  const Result<std::string> text = read_file(file);
-  if (text) return parse_key_values(*text, file);
-  if (text.error() == Errno::noent) return KeyValues{};
-  return std::unexpected(text.error());
-}
-
 std::string value_or_empty(const KeyValues& pairs, std::string_view key) {
   const std::string* value = find_value(pairs, key);
   return value == nullptr ? "" : *value;
 }
 
 Result<Void> read_snapshot_volume(const std::string& directory, SnapshotRecord& record) {
-  TRY(const KeyValues info, read_snapshot_file(directory + "/info"));
+  TRY(const KeyValues info, read_key_values(directory + "/info"));
   record.volume = value_or_empty(info, "parent_volname");
   TRY(const std::vector<std::string> bricks, list_directory(directory + "/bricks"));
   for (const std::string& name : bricks) {
-    TRY(const KeyValues brick, read_snapshot_file(fmt::format("{}/bricks/{}", directory, name)));
+    TRY(const KeyValues brick, read_key_values(fmt::format("{}/bricks/{}", directory, name)));
     if (const std::string device = value_or_empty(brick, "device_path"); !device.empty())
       record.devices.push_back(fmt::format("{}:{}", value_or_empty(brick, "hostname"), device));
   }
@@ -38,13 +30,14 @@ Result<Void> read_snapshot_volume(const std::string& directory, SnapshotRecord& 
 
 }  // namespace
 
+// GlusterFS leaves files out if it stops while taking a snapshot, so a missing file reads as empty.
 Result<std::vector<SnapshotRecord>> read_snapshot_records(const std::string& working_directory) {
   std::vector<SnapshotRecord> records;
   TRY(const std::vector<std::string> names, list_directory(working_directory + "/snaps"));
   for (const std::string& name : names) {
     const std::string directory = fmt::format("{}/snaps/{}", working_directory, name);
     if (!is_directory(directory)) continue;
-    TRY(const KeyValues info, read_snapshot_file(directory + "/info"));
+    TRY(const KeyValues info, read_key_values(directory + "/info"));
     SnapshotRecord record;
     record.name = name;
     record.id = value_or_empty(info, "snap-id");

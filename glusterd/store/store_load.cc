@@ -20,13 +20,6 @@ namespace {
 // version 10's. Such a pool therefore continues at op_version_max.
 constexpr std::uint32_t op_version_readable = 110000;
 
-// errors  as read_file, but an absent file is an empty one
-Result<std::string> read_if_there(const std::string& path) {
-  Result<std::string> text = read_file(path);
-  if (!text && text.error() == Errno::noent) return std::string();
-  return text;
-}
-
 // A full disk must not keep the bricks down, so a repair that only adds derived files is optional.
 Result<Void> unless_disk_is_full(Result<Void> repaired) {
   if (repaired || (repaired.error() != Errno::nospc && repaired.error() != Errno::dquot))
@@ -102,8 +95,7 @@ Result<Void> Store::make_layout() {
 
 Result<Void> Store::load_identity(ClusterState& state) {
   const std::string file = path("glusterd.info");
-  TRY(const std::string text, read_if_there(file));
-  TRY(const KeyValues pairs, parse_key_values(text, file));
+  TRY(const KeyValues pairs, read_key_values(file));
   if (const std::string* uuid = find_value(pairs, "UUID")) {
     const auto node = Gfid::parse(*uuid);
     if (!node || node->is_null()) {
@@ -142,8 +134,7 @@ Result<Void> Store::complete_files(ClusterState& state, const Gfid& fresh_node) 
 
 Result<Void> Store::load_options(ClusterState& state) {
   const std::string file = path("options");
-  TRY(const std::string text, read_if_there(file));
-  TRY(KeyValues pairs, parse_key_values(text, file));
+  TRY(KeyValues pairs, read_key_values(file));
   const std::uint64_t none = 0;
   TRY(state.options_version,
       number_value(pairs, "global-option-version", file, UINT64_MAX - 1, &none));

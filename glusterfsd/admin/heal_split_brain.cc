@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "core/text_parts.h"
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/name_conflicts.h"
 #include "protocol/fops/file_client.h"
@@ -33,11 +34,8 @@ class Resolver {
       return look_up(group, Loc::of(graph_.inodes().intern(*gfid)), was_healed);
     }
     InodePtr inode = graph_.inodes().root();
-    while (inode && !path.empty()) {
-      path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
-      const std::string name(path.substr(0, path.find('/')));
-      if (name.empty()) break;
-      path.remove_prefix(name.size());
+    for (const std::string_view name : nonempty_parts(path, '/')) {
+      if (!inode) break;
       TRY(inode, look_up(group, Loc::of(inode, name), was_healed));
     }
     return inode;

@@ -14,18 +14,18 @@ namespace {
 /// As much as TCP's autotuning allows, so that a large message is sent with one call.
 constexpr int buffer_bytes = 4 << 20;
 
-void enlarge(const Socket& socket) {
+void enlarge(const Descriptor& socket) {
   // SO_SNDBUFFORCE needs a privilege. Without it, the system's limit applies.
   for (const int name : {SO_SNDBUF, SO_SNDBUFFORCE}) [[maybe_unused]]
     const int done =
-        ::setsockopt(socket.fd(), SOL_SOCKET, name, &buffer_bytes, sizeof buffer_bytes);
+        ::setsockopt(socket.get(), SOL_SOCKET, name, &buffer_bytes, sizeof buffer_bytes);
 }
 
-bool is_unix_stream(const Socket& socket) {
+bool is_unix_stream(const Descriptor& socket) {
   int domain = 0, type = 0;
   socklen_t size = sizeof domain;
-  return ::getsockopt(socket.fd(), SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 &&
-         ::getsockopt(socket.fd(), SOL_SOCKET, SO_TYPE, &type, &size) == 0 && domain == AF_UNIX &&
+  return ::getsockopt(socket.get(), SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 &&
+         ::getsockopt(socket.get(), SOL_SOCKET, SO_TYPE, &type, &size) == 0 && domain == AF_UNIX &&
          type == SOCK_STREAM;
 }
 
@@ -117,26 +117,26 @@ Result<Void> open_rings(Connection& connection, Nanos deadline) {
   return Void{};
 }
 
-Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token) {
+Result<std::pair<Descriptor, Descriptor>> make_local_link(const Gfid& token) {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return fail(last_errno(), "transport");
-  std::pair<Socket, Socket> pair(ends[0], ends[1]);
+  std::pair<Descriptor, Descriptor> pair(ends[0], ends[1]);
   enlarge(pair.first);
   enlarge(pair.second);
-  if (::send(pair.first.fd(), token.bytes.data(), token.bytes.size(), MSG_NOSIGNAL) !=
+  if (::send(pair.first.get(), token.bytes.data(), token.bytes.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(token.bytes.size()))
     return fail(last_errno(), "transport");
   return pair;
 }
 
-Result<Socket> fetch_link_end(const msg::LocalLink& link) {
-  TRY(const Socket process, open_process(link.pid));
-  TRY(Socket end, take_descriptor(process, link.descriptor));
+Result<Descriptor> fetch_link_end(const msg::LocalLink& link) {
+  TRY(const Descriptor process, open_process(link.pid));
+  TRY(Descriptor end, take_descriptor(process, link.descriptor));
   // In another PID namespace the pid names another process, so check the token.
   Gfid token;
   const auto receive = [&](int flags) {
-    return ::recv(end.fd(), token.bytes.data(), token.bytes.size(), flags | MSG_DONTWAIT) ==
+    return ::recv(end.get(), token.bytes.data(), token.bytes.size(), flags | MSG_DONTWAIT) ==
                static_cast<ssize_t>(token.bytes.size()) &&
            token == link.token;
   };

@@ -14,8 +14,8 @@
 
 #include <utility>
 
+#include "core/files.h"
 #include "rpc/connection.h"
-#include "rpc/transport/socket.h"
 
 namespace ashlar {
 
@@ -45,8 +45,8 @@ Result<Void> open_rings(Connection& connection, Nanos deadline);
 
 /// Returns this side's socket and the peer's, from which the token can be read.
 /// errors  those of socketpair(2)
-Result<std::pair<Socket, Socket>> make_local_link(const Gfid& token);
+Result<std::pair<Descriptor, Descriptor>> make_local_link(const Gfid& token);
 /// errors  those of pidfd_open(2) and pidfd_getfd(2) · badf: it is not the socket that was meant
-Result<Socket> fetch_link_end(const msg::LocalLink& link);
+Result<Descriptor> fetch_link_end(const msg::LocalLink& link);
 
 }  // namespace ashlar

@@ -21,8 +21,8 @@ namespace {
 /// offset (8 bytes), size (4), place in the ledger (4)
 constexpr std::size_t name_bytes = 16;
 
-bool has_ended(const Socket& process) {
-  pollfd look{.fd = process.fd(), .events = POLLIN, .revents = 0};
+bool has_ended(const Descriptor& process) {
+  pollfd look{.fd = process.get(), .events = POLLIN, .revents = 0};
   return ::poll(&look, 1, 0) == 1;
 }
 
@@ -32,7 +32,7 @@ class Leftovers {
  public:
   struct Loan {
     MappedMemory ledger;
-    Socket peer;
+    Descriptor peer;
     std::vector<std::pair<std::uint32_t, IoBuf>> pieces;
 
     bool is_over() const {
@@ -66,10 +66,10 @@ Leftovers& leftovers() {
 
 }  // namespace
 
-Result<Socket> make_shared_file(const char* name, std::size_t bytes) {
-  Socket file(::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
-  if (!file.is_open() || ::ftruncate(file.fd(), static_cast<off_t>(bytes)) != 0 ||
-      ::fcntl(file.fd(), F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
+Result<Descriptor> make_shared_file(const char* name, std::size_t bytes) {
+  Descriptor file(::memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
+  if (!file || ::ftruncate(file.get(), static_cast<off_t>(bytes)) != 0 ||
+      ::fcntl(file.get(), F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
     return fail(last_errno(), "transport", "cannot create a shared memory file");
   return file;
 }
@@ -99,15 +99,15 @@ MappedMemory::~MappedMemory() {
 Result<std::unique_ptr<ShmLender>> ShmLender::make(const Gfid& token, int pid_of_peer) {
   leftovers().reclaim();
   if (!io_slabs::shared()) return fail(Errno::opnotsupp, "transport", "the buffers are not shared");
-  TRY(Socket peer, open_process(pid_of_peer));
-  TRY(Socket file, make_shared_file("ashlar-ledger", sizeof(ShmLedger)));
-  TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
+  TRY(Descriptor peer, open_process(pid_of_peer));
+  TRY(Descriptor file, make_shared_file("ashlar-ledger", sizeof(ShmLedger)));
+  TRY(MappedMemory memory, MappedMemory::of(file.get(), MappedMemory::Access::write));
   new (memory.bytes().data()) ShmLedger{.token = token, .is_over = 0, .is_lent = {}};
   return std::unique_ptr<ShmLender>(
       new ShmLender(std::move(file), std::move(memory), std::move(peer)));
 }
 
-ShmLender::ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer)
+ShmLender::ShmLender(Descriptor ledger_file, MappedMemory ledger, Descriptor peer)
     : ledger_file_(std::move(ledger_file)),
       ledger_(std::move(ledger)),
       peer_(std::move(peer)),
@@ -125,7 +125,7 @@ ShmLender::~ShmLender() {
 msg::ShmMemory ShmLender::offer() const {
   return {.pid = ::getpid(),
           .memory = io_slabs::shared()->descriptor,
-          .ledger = ledger_file_.fd(),
+          .ledger = ledger_file_.get(),
           .token = ledger().token};
 }
 
@@ -191,16 +191,16 @@ class ShmBorrower::Piece final : public ForeignBlock {
 };
 
 Result<std::unique_ptr<ShmBorrower>> ShmBorrower::fetch(const msg::ShmMemory& offer) {
-  TRY(const Socket process, open_process(offer.pid));
-  TRY(const Socket ledger_file, take_descriptor(process, offer.ledger));
-  TRY(MappedMemory ledger, MappedMemory::of(ledger_file.fd(), MappedMemory::Access::write));
+  TRY(const Descriptor process, open_process(offer.pid));
+  TRY(const Descriptor ledger_file, take_descriptor(process, offer.ledger));
+  TRY(MappedMemory ledger, MappedMemory::of(ledger_file.get(), MappedMemory::Access::write));
   // In another PID namespace the pid names another process, so check the token.
   if (ledger.bytes().size() < sizeof(ShmLedger) ||
       reinterpret_cast<const ShmLedger*>(ledger.bytes().data())->token != offer.token)
     return fail(Errno::badf, "transport",
                 "the peer's descriptor is not the shared memory that it offered");
-  TRY(const Socket data_file, take_descriptor(process, offer.memory));
-  TRY(MappedMemory data, MappedMemory::of(data_file.fd(), MappedMemory::Access::read));
+  TRY(const Descriptor data_file, take_descriptor(process, offer.memory));
+  TRY(MappedMemory data, MappedMemory::of(data_file.get(), MappedMemory::Access::read));
   return std::unique_ptr<ShmBorrower>(
       new ShmBorrower(std::make_shared<Memory>(std::move(data), std::move(ledger))));
 }

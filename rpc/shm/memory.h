@@ -16,10 +16,10 @@
 #include <span>
 #include <vector>
 
+#include "core/files.h"
 #include "core/iobuf.h"
 #include "core/result.h"
 #include "rpc/codec/messages.h"
-#include "rpc/transport/socket.h"
 
 namespace ashlar {
 
@@ -34,7 +34,7 @@ static_assert(std::atomic<std::uint32_t>::is_always_lock_free && sizeof(ShmLedge
 
 /// Creates a zero-filled memfd whose size is sealed.
 /// errors  those of memfd_create(2), ftruncate(2) and fcntl(2)
-Result<Socket> make_shared_file(const char* name, std::size_t bytes);
+Result<Descriptor> make_shared_file(const char* name, std::size_t bytes);
 
 /// Owns a memory mapping.
 class MappedMemory {
@@ -76,12 +76,12 @@ class ShmLender {
   void reclaim();
 
  private:
-  ShmLender(Socket ledger_file, MappedMemory ledger, Socket peer);
+  ShmLender(Descriptor ledger_file, MappedMemory ledger, Descriptor peer);
   ShmLedger& ledger() const { return *reinterpret_cast<ShmLedger*>(ledger_.bytes().data()); }
 
-  Socket ledger_file_;
+  Descriptor ledger_file_;
   MappedMemory ledger_;
-  Socket peer_;  ///< The brick's process.
+  Descriptor peer_;  ///< The brick's process.
   std::vector<std::uint32_t> free_;
   std::vector<std::pair<std::uint32_t, IoBuf>> lent_;
 };

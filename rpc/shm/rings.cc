@@ -140,12 +140,12 @@ ShmRings::Shared& ShmRings::shared() const {
 }
 
 Result<std::unique_ptr<ShmRings>> ShmRings::make(RealLane& lane) {
-  TRY(Socket file, make_shared_file("ashlar-rings", sizeof(Shared)));
-  Socket bell_of_client(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  Socket bell_of_server(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  if (!bell_of_client.is_open() || !bell_of_server.is_open())
+  TRY(Descriptor file, make_shared_file("ashlar-rings", sizeof(Shared)));
+  Descriptor bell_of_client(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+  Descriptor bell_of_server(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
+  if (!bell_of_client || !bell_of_server)
     return fail(last_errno(), "transport", "cannot create an eventfd");
-  TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
+  TRY(MappedMemory memory, MappedMemory::of(file.get(), MappedMemory::Access::write));
   // All other fields start at 0, as the new file does.
   reinterpret_cast<Shared*>(memory.bytes().data())->token = lane.new_gfid();
   return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::client, std::move(file),
@@ -155,30 +155,30 @@ Result<std::unique_ptr<ShmRings>> ShmRings::make(RealLane& lane) {
 
 msg::ShmRings ShmRings::offer() const {
   return {.pid = ::getpid(),
-          .memory = file_.fd(),
-          .bell_of_client = bell_of_client_.fd(),
-          .bell_of_server = bell_of_server_.fd(),
+          .memory = file_.get(),
+          .bell_of_client = bell_of_client_.get(),
+          .bell_of_server = bell_of_server_.get(),
           .token = shared().token};
 }
 
 Result<std::unique_ptr<ShmRings>> ShmRings::fetch(RealLane& lane, const msg::ShmRings& offer) {
-  TRY(const Socket process, open_process(offer.pid));
-  TRY(Socket file, take_descriptor(process, offer.memory));
-  TRY(MappedMemory memory, MappedMemory::of(file.fd(), MappedMemory::Access::write));
+  TRY(const Descriptor process, open_process(offer.pid));
+  TRY(Descriptor file, take_descriptor(process, offer.memory));
+  TRY(MappedMemory memory, MappedMemory::of(file.get(), MappedMemory::Access::write));
   // In another PID namespace the pid names another process, so check the token.
   if (memory.bytes().size() < sizeof(Shared) ||
       reinterpret_cast<const Shared*>(memory.bytes().data())->token != offer.token)
     return fail(Errno::badf, "transport",
                 "the peer's descriptor is not the shared memory that it offered");
-  TRY(Socket bell_of_client, take_descriptor(process, offer.bell_of_client));
-  TRY(Socket bell_of_server, take_descriptor(process, offer.bell_of_server));
+  TRY(Descriptor bell_of_client, take_descriptor(process, offer.bell_of_client));
+  TRY(Descriptor bell_of_server, take_descriptor(process, offer.bell_of_server));
   return std::unique_ptr<ShmRings>(new ShmRings(lane, Side::server, std::move(file),
                                                 std::move(memory), std::move(bell_of_client),
                                                 std::move(bell_of_server)));
 }
 
-ShmRings::ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
-                   Socket bell_of_client, Socket bell_of_server)
+ShmRings::ShmRings(RealLane& lane, Side side, Descriptor file, MappedMemory memory,
+                   Descriptor bell_of_client, Descriptor bell_of_server)
     : lane_(lane),
       side_(side),
       file_(std::move(file)),
@@ -187,11 +187,11 @@ ShmRings::ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory,
       bell_of_server_(std::move(bell_of_server)),
       in_(side == Side::client ? shared().to_client : shared().to_server),
       out_(side == Side::client ? shared().to_server : shared().to_client) {
-  const Socket& mine = side == Side::client ? bell_of_client_ : bell_of_server_;
+  const Descriptor& mine = side == Side::client ? bell_of_client_ : bell_of_server_;
   in_.set_asleep(true);
   // Its counter is never read: each write is an edge.
   bell_ = event_new(
-      lane.base(), mine.fd(), static_cast<short>(EV_READ | EV_PERSIST | EV_ET),
+      lane.base(), mine.get(), static_cast<short>(EV_READ | EV_PERSIST | EV_ET),
       [](evutil_socket_t, short, void* arg) {
         auto* self = static_cast<ShmRings*>(arg);
         self->stay_awake();
@@ -206,8 +206,8 @@ ShmRings::~ShmRings() {
   event_free(bell_);
 }
 
-void ShmRings::begin(const Socket& link, FdWatch& watch) {
-  file_ = Socket();  // both sides have mapped it
+void ShmRings::begin(const Descriptor& link, FdWatch& watch) {
+  file_ = Descriptor();  // both sides have mapped it
   link_ = &link;
   watch_ = &watch;
   watch_->wake_readers();
@@ -230,7 +230,7 @@ bool ShmRings::poll_once() {
 /// The socket carries only the bytes that the ring has announced, and the end of the stream.
 bool ShmRings::has_ended() const {
   char byte = 0;
-  const ssize_t got = ::recv(link_->fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+  const ssize_t got = ::recv(link_->get(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
 }
 
@@ -241,7 +241,7 @@ Result<std::size_t> ShmRings::receive(std::span<const iovec> into) {
     const bool has_news = watch_->has_news();
     if (in_.bytes_left() > 0) {
       const std::vector<iovec> pieces = first_of(into, in_.bytes_left());
-      const ssize_t got = ::readv(link_->fd(), pieces.data(), static_cast<int>(pieces.size()));
+      const ssize_t got = ::readv(link_->get(), pieces.data(), static_cast<int>(pieces.size()));
       if (got >= 0) {
         has_read_socket_ = true;
         in_.skip(static_cast<std::size_t>(got));
@@ -281,7 +281,7 @@ Result<std::size_t> ShmRings::try_send(std::span<const iovec> pieces) {
   message.msg_iov = rest.data();
   message.msg_iovlen = rest.size();
   for (;;) {
-    const ssize_t sent = ::sendmsg(link_->fd(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    const ssize_t sent = ::sendmsg(link_->get(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
     if (sent < 0 && errno == EINTR) continue;
     if (sent < 0 && errno == EAGAIN) return 0;
     if (sent < 0) return fail(last_errno(), "transport");
@@ -292,9 +292,9 @@ Result<std::size_t> ShmRings::try_send(std::span<const iovec> pieces) {
 
 void ShmRings::ring() const {
   const std::uint64_t one = 1;
-  const Socket& bell = side_ == Side::client ? bell_of_server_ : bell_of_client_;
+  const Descriptor& bell = side_ == Side::client ? bell_of_server_ : bell_of_client_;
   // The only possible failure is a full counter, which would take 2^64 writes.
-  [[maybe_unused]] const ssize_t written = ::write(bell.fd(), &one, sizeof one);
+  [[maybe_unused]] const ssize_t written = ::write(bell.get(), &one, sizeof one);
 }
 
 /// The ring fills only if its reader has stalled. No wake-up exists for that case, so poll.

@@ -19,10 +19,10 @@
 #include <memory>
 #include <span>
 
+#include "core/files.h"
 #include "core/real_lane.h"
 #include "rpc/codec/messages.h"
 #include "rpc/shm/memory.h"
-#include "rpc/transport/socket.h"
 
 namespace ashlar {
 
@@ -99,7 +99,7 @@ class ShmRings final : private PolledSource {
 
   msg::ShmRings offer() const;
   /// Before anything else; both outlive this.
-  void begin(const Socket& link, FdWatch& watch);
+  void begin(const Descriptor& link, FdWatch& watch);
 
   // As those of Transport.
   Result<std::size_t> receive(std::span<const iovec> into);
@@ -109,8 +109,8 @@ class ShmRings final : private PolledSource {
  private:
   struct Shared;
   enum class Side : std::uint8_t { client, server };
-  ShmRings(RealLane& lane, Side side, Socket file, MappedMemory memory, Socket bell_of_client,
-           Socket bell_of_server);
+  ShmRings(RealLane& lane, Side side, Descriptor file, MappedMemory memory,
+           Descriptor bell_of_client, Descriptor bell_of_server);
   Shared& shared() const;
   bool poll_once() override;
   void prepare_to_sleep() override { in_.set_asleep(true); }
@@ -120,13 +120,13 @@ class ShmRings final : private PolledSource {
 
   RealLane& lane_;
   const Side side_;
-  Socket file_;
+  Descriptor file_;
   MappedMemory memory_;
-  Socket bell_of_client_, bell_of_server_;
+  Descriptor bell_of_client_, bell_of_server_;
   RingReader in_;
   RingWriter out_;
   event* bell_;
-  const Socket* link_ = nullptr;
+  const Descriptor* link_ = nullptr;
   FdWatch* watch_ = nullptr;
   bool is_receiving_ = false;    ///< A fiber waits for the next part.
   bool is_over_ = false;         ///< The peer sends nothing beyond what is in the ring.

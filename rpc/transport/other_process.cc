@@ -7,15 +7,15 @@
 
 namespace ashlar {
 
-Result<Socket> open_process(int pid) {
-  Socket process(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
-  if (!process.is_open()) return fail(last_errno(), "transport");
+Result<Descriptor> open_process(int pid) {
+  Descriptor process(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
+  if (!process) return fail(last_errno(), "transport");
   return process;
 }
 
-Result<Socket> take_descriptor(const Socket& process, int descriptor) {
-  Socket taken(static_cast<int>(::syscall(SYS_pidfd_getfd, process.fd(), descriptor, 0)));
-  if (!taken.is_open()) return fail(last_errno(), "transport");
+Result<Descriptor> take_descriptor(const Descriptor& process, int descriptor) {
+  Descriptor taken(static_cast<int>(::syscall(SYS_pidfd_getfd, process.get(), descriptor, 0)));
+  if (!taken) return fail(last_errno(), "transport");
   return taken;
 }
 

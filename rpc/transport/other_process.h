@@ -1,16 +1,16 @@
 // Fetches descriptors from another process on this host.
 #pragma once
 
+#include "core/files.h"
 #include "core/result.h"
-#include "rpc/transport/socket.h"
 
 namespace ashlar {
 
 /// Returns a pidfd, which becomes readable when the process ends.
 /// errors  those of pidfd_open(2)
-Result<Socket> open_process(int pid);
+Result<Descriptor> open_process(int pid);
 /// Duplicates a descriptor of the process. The kernel requires ptrace access to it.
 /// errors  those of pidfd_getfd(2)
-Result<Socket> take_descriptor(const Socket& process, int descriptor);
+Result<Descriptor> take_descriptor(const Descriptor& process, int descriptor);
 
 }  // namespace ashlar

@@ -72,14 +72,14 @@ std::optional<inet_diag_msg> ask_sock_diag(const TcpEnd& from, const TcpEnd& to)
   id.idiag_if = from.interface;
   id.idiag_cookie[0] = id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
 
-  const Socket kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
-  if (!kernel.is_open() || ::send(kernel.fd(), &request, sizeof request, 0) < 0) return {};
+  const Descriptor kernel(::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG));
+  if (!kernel || ::send(kernel.get(), &request, sizeof request, 0) < 0) return {};
   struct {
     nlmsghdr header;
     inet_diag_msg body;
   } reply{};
   // The kernel has answered when send() returns. Attributes after the fixed part are cut off.
-  const ssize_t got = ::recv(kernel.fd(), &reply, sizeof reply, MSG_DONTWAIT);
+  const ssize_t got = ::recv(kernel.get(), &reply, sizeof reply, MSG_DONTWAIT);
   if (got != static_cast<ssize_t>(sizeof reply) || reply.header.nlmsg_type != SOCK_DIAG_BY_FAMILY)
     return {};
   return reply.body;
@@ -88,8 +88,8 @@ std::optional<inet_diag_msg> ask_sock_diag(const TcpEnd& from, const TcpEnd& to)
 /// Only an address of this host can be bound.
 bool is_address_of_this_host(SocketAddress address) {
   address.set_port(0);
-  const Socket probe(::socket(address.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  return probe.is_open() && ::bind(probe.fd(), address.get(), address.size) == 0;
+  const Descriptor probe(::socket(address.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  return probe && ::bind(probe.get(), address.get(), address.size) == 0;
 }
 
 std::optional<uid_t> tcp_peer_user(const SocketAddress& here, const SocketAddress& there) {
@@ -126,19 +126,19 @@ std::optional<uid_t> tcp_owner_in_proc(const SocketAddress& from, const SocketAd
   return {};
 }
 
-std::optional<uid_t> peer_user(const Socket& connected) {
+std::optional<uid_t> peer_user(const Descriptor& connected) {
   SocketAddress here, there;
-  if (::getsockname(connected.fd(), here.get(), &here.size) != 0) return {};
+  if (::getsockname(connected.get(), here.get(), &here.size) != 0) return {};
   if (here.storage.ss_family == AF_UNIX) {
     ucred peer{};
     socklen_t size = sizeof peer;
-    if (::getsockopt(connected.fd(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return {};
+    if (::getsockopt(connected.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) return {};
     return peer.uid;
   }
-  if (::getpeername(connected.fd(), there.get(), &there.size) != 0) return {};
+  if (::getpeername(connected.get(), there.get(), &there.size) != 0) return {};
   const std::optional<uid_t> user = tcp_peer_user(here, there);
   // If the connection was reset meanwhile, its addresses may already belong to another one.
-  if (::getpeername(connected.fd(), there.get(), &there.size) != 0) return {};
+  if (::getpeername(connected.get(), there.get(), &there.size) != 0) return {};
   return user;
 }
 

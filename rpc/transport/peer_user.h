@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "rpc/transport/socket.h"
+#include "core/files.h"
 #include "rpc/transport/socket_address.h"
 
 namespace ashlar {
@@ -13,7 +13,7 @@ namespace ashlar {
 /// The user who created the other end of a connected unix or TCP socket, as the kernel knows it.
 /// Empty when that end is on another host or in another network namespace, or has been closed.
 /// Suspends on kernels without sock_diag(7).
-std::optional<uid_t> peer_user(const Socket& connected);
+std::optional<uid_t> peer_user(const Descriptor& connected);
 
 /// The owner of the open TCP socket that is bound to `from` and connected to `to`, according to
 /// /proc/net/tcp and tcp6. Blocks.

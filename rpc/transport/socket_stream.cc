@@ -40,10 +40,10 @@ void set_reset_on_close(int fd, bool resets) {
 
 /// If this process is killed while the network is down, the kernel must not deliver its requests
 /// later, because they could overwrite the changes of its successor.
-SocketStream::SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side)
+SocketStream::SocketStream(RealLane& lane, Descriptor socket, PeerAddress peer, Side side)
     : lane_(lane),
       side_(side),
-      first_fd_(socket.fd()),
+      first_fd_(socket.get()),
       line_(std::make_unique<Line>(lane, std::move(socket))) {
   peer_ = std::move(peer);
   if (is_outgoing_tcp()) set_reset_on_close(first_fd_, true);
@@ -65,7 +65,7 @@ Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
     if (rings_) return rings_->receive(into);
     Line& line = *line_;
     line.watch.has_news();  // the read below sees all that has been reported so far
-    const ssize_t got = ::readv(line.socket.fd(), into.data(), static_cast<int>(into.size()));
+    const ssize_t got = ::readv(line.socket.get(), into.data(), static_cast<int>(into.size()));
     if (got >= 0) {
       was_read_short_ = static_cast<std::size_t>(got) < asked;
       return static_cast<std::size_t>(got);
@@ -89,7 +89,7 @@ Result<std::string> SocketStream::peek() {
 }
 
 Result<std::size_t> SocketStream::try_send(std::span<const iovec> pieces) {
-  return rings_ ? rings_->try_send(pieces) : send_to_socket(line_->socket.fd(), pieces);
+  return rings_ ? rings_->try_send(pieces) : send_to_socket(line_->socket.get(), pieces);
 }
 
 Wake SocketStream::wait_sendable() {
@@ -100,14 +100,14 @@ Wake SocketStream::wait_sendable() {
 /// its port would stay in TIME_WAIT for a minute, and a process that connects thousands of times
 /// would run out of ports. A copy of the descriptor in a forked child keeps nothing open.
 void SocketStream::shut_down() {
-  const Socket& first = first_ ? first_->socket : line_->socket;
+  const Descriptor& first = first_ ? first_->socket : line_->socket;
   const sockaddr nowhere{.sa_family = AF_UNSPEC, .sa_data = {}};
   // A transfer may be using the socket, which stays open. ThreadSanitizer would take connect() for
   // the creation of another socket, and report a race.
   const bool is_reset =
-      is_outgoing_tcp() && ::syscall(SYS_connect, first.fd(), &nowhere, sizeof nowhere) == 0;
-  if (!is_reset) ::shutdown(first.fd(), SHUT_RDWR);
-  if (first_) ::shutdown(line_->socket.fd(), SHUT_RDWR);
+      is_outgoing_tcp() && ::syscall(SYS_connect, first.get(), &nowhere, sizeof nowhere) == 0;
+  if (!is_reset) ::shutdown(first.get(), SHUT_RDWR);
+  if (first_) ::shutdown(line_->socket.get(), SHUT_RDWR);
 }
 
 // --- Transfers ----------------------------------------------------------------------------------
@@ -136,10 +136,10 @@ Result<std::size_t> SocketStream::receive_now(std::span<const iovec> into) {
 
 /// If both ends have the same address, they are in one network namespace.
 bool SocketStream::is_same_host() const {
-  if (first_ || link_end_.is_open()) return false;
+  if (first_ || link_end_) return false;
   SocketAddress here, there;
-  if (::getsockname(line_->socket.fd(), here.get(), &here.size) != 0 ||
-      ::getpeername(line_->socket.fd(), there.get(), &there.size) != 0)
+  if (::getsockname(line_->socket.get(), here.get(), &here.size) != 0 ||
+      ::getpeername(line_->socket.get(), there.get(), &there.size) != 0)
     return false;
   const bool is_tcp = here.storage.ss_family == AF_INET || here.storage.ss_family == AF_INET6;
   return is_tcp && peer_address(here).host == peer_address(there).host;
@@ -149,7 +149,7 @@ Result<msg::LocalLink> SocketStream::offer_local_link() {
   if (!is_same_host()) return Transport::offer_local_link();
   const Gfid token = lane_.new_gfid();
   TRY(std::tie(link_end_, link_end_of_peer_), make_local_link(token));
-  return msg::LocalLink{.pid = ::getpid(), .descriptor = link_end_of_peer_.fd(), .token = token};
+  return msg::LocalLink{.pid = ::getpid(), .descriptor = link_end_of_peer_.get(), .token = token};
 }
 
 Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
@@ -161,11 +161,11 @@ Result<Void> SocketStream::fetch_local_link(const msg::LocalLink& link) {
 void SocketStream::use_local_link() {
   // A link proves that the peer has ptrace access to this process, but only if the peer has
   // really taken its end. It has then read the token from it.
-  if (const Socket offered = std::exchange(link_end_of_peer_, Socket()); offered.is_open()) {
+  if (const Descriptor offered = std::exchange(link_end_of_peer_, Descriptor()); offered) {
     char byte = 0;
-    if (::recv(offered.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) link_end_ = Socket();
+    if (::recv(offered.get(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0) link_end_ = Descriptor();
   }
-  if (!link_end_.is_open()) return;
+  if (!link_end_) return;
   first_ = std::exchange(line_, std::make_unique<Line>(lane_, std::move(link_end_)));
   first_->watch.wake_readers();
 }

@@ -1,21 +1,29 @@
 // The transport over a connected TCP or unix socket.
 #pragma once
 
+#include <cerrno>
 #include <memory>
 
+#include "core/files.h"
 #include "core/real_lane.h"
 #include "rpc/shm/rings.h"
-#include "rpc/transport/socket.h"
 #include "rpc/transport/transfer_io.h"
 #include "rpc/transport/transport.h"
 
 namespace ashlar {
 
+/// Returns errno. It is never inlined: a fiber may resume on another thread, but the compiler
+/// assumes that errno has one address throughout a function.
+[[gnu::noinline]] inline int errno_now() {
+  asm volatile("");  // keeps the compiler from treating the function as pure
+  return errno;
+}
+
 /// A connected socket, tcp or unix: non-blocking, edge-triggered.
 class SocketStream final : public Transport, private TransferIo {
  public:
   enum class Side : std::uint8_t { connecting, accepting };
-  SocketStream(RealLane& lane, Socket socket, PeerAddress peer, Side side);
+  SocketStream(RealLane& lane, Descriptor socket, PeerAddress peer, Side side);
   ~SocketStream() override;
 
   Result<std::size_t> receive(std::span<const iovec> into) override;
@@ -42,9 +50,9 @@ class SocketStream final : public Transport, private TransferIo {
 
  private:
   struct Line {
-    Line(RealLane& lane, Socket connected)
-        : socket(std::move(connected)), watch(lane, socket.fd()) {}
-    Socket socket;
+    Line(RealLane& lane, Descriptor connected)
+        : socket(std::move(connected)), watch(lane, socket.get()) {}
+    Descriptor socket;
     FdWatch watch;
   };
 
@@ -59,8 +67,8 @@ class SocketStream final : public Transport, private TransferIo {
   const int first_fd_;
   std::unique_ptr<Line> line_;   ///< In use.
   std::unique_ptr<Line> first_;  ///< The original TCP socket, after a switch to a local link.
-  Socket link_end_;              ///< This side's end of the local link, until it is used.
-  Socket link_end_of_peer_;
+  Descriptor link_end_;          ///< This side's end of the local link, until it is used.
+  Descriptor link_end_of_peer_;
   int peer_process_ = 0;
   bool was_read_short_ = false;
   std::unique_ptr<ShmRings> rings_;         ///< In use, with line_.

@@ -27,14 +27,14 @@ std::unexpected<Error> socket_failed(Errno code, const char* what, const Endpoin
 }
 
 template <class T>
-void set_option(const Socket& socket, int level, int name, T value) {
+void set_option(const Descriptor& socket, int level, int name, T value) {
   // Tuning only: a socket that refuses it works all the same.
-  [[maybe_unused]] const int done = ::setsockopt(socket.fd(), level, name, &value, sizeof value);
+  [[maybe_unused]] const int done = ::setsockopt(socket.get(), level, name, &value, sizeof value);
 }
 
 /// TCP counts its timeout from the last packet that has arrived, and notices the end of an outage
 /// only at its next probe or retransmission. Both gaps must be small compared to the timeout.
-void tolerate_outage(const Socket& socket, const TransportOptions& options) {
+void tolerate_outage(const Descriptor& socket, const TransportOptions& options) {
   constexpr int tcp_rto_max_ms = 44;  // TCP_RTO_MAX_MS, since Linux 6.15
   constexpr int gap_s_max = 120, probes_max = 127;
   const int gap_s = std::clamp(options.outage_s / 10, 1, gap_s_max);
@@ -45,7 +45,7 @@ void tolerate_outage(const Socket& socket, const TransportOptions& options) {
              std::min(std::max(options.keepalive_count, probes), probes_max));
 }
 
-void tune(const Socket& socket, int family, const TransportOptions& options) {
+void tune(const Descriptor& socket, int family, const TransportOptions& options) {
   if (options.window_bytes > 0) {
     set_option(socket, SOL_SOCKET, SO_SNDBUF, options.window_bytes);
     set_option(socket, SOL_SOCKET, SO_RCVBUF, options.window_bytes);
@@ -66,12 +66,13 @@ void tune(const Socket& socket, int family, const TransportOptions& options) {
 
 class SocketListener final : public Listener {
  public:
-  SocketListener(RealLane& lane, Socket socket, Endpoint endpoint, const TransportOptions& options)
+  SocketListener(RealLane& lane, Descriptor socket, Endpoint endpoint,
+                 const TransportOptions& options)
       : Listener(std::move(endpoint)),
         lane_(lane),
         options_(options),
         socket_(std::move(socket)),
-        watch_(lane, socket_.fd()),
+        watch_(lane, socket_.get()),
         file_inode_(inode_at_path()) {}
   // Another process may have bound a socket of its own to the path.
   ~SocketListener() override {
@@ -81,9 +82,9 @@ class SocketListener final : public Listener {
   Result<std::unique_ptr<Transport>> accept() override {
     for (;;) {
       SocketAddress address;
-      Socket taken(
-          ::accept4(socket_.fd(), address.get(), &address.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
-      if (taken.fd() >= 0) {
+      Descriptor taken(
+          ::accept4(socket_.get(), address.get(), &address.size, SOCK_NONBLOCK | SOCK_CLOEXEC));
+      if (taken) {
         tune(taken, address.storage.ss_family, options_);
         PeerAddress peer = peer_address(address);
         if (address.storage.ss_family == AF_UNIX || options_.identifies_tcp_peers) {
@@ -112,7 +113,7 @@ class SocketListener final : public Listener {
 
   RealLane& lane_;
   const TransportOptions options_;
-  Socket socket_;
+  Descriptor socket_;
   FdWatch watch_;
   const ino_t file_inode_;
 };
@@ -132,7 +133,7 @@ std::vector<std::pair<int, int>> reserved_ports() {
 
 /// Binds to a free port below the rule's limit; if none is free, the system picks one. Returns
 /// whether it has bound the socket.
-bool bind_local_port(Lane& lane, const Socket& socket, SocketAddress address,
+bool bind_local_port(Lane& lane, const Descriptor& socket, SocketAddress address,
                      TransportOptions::LocalPort rule) {
   if (rule == TransportOptions::LocalPort::any) return false;
   const auto reserved = reserved_ports();
@@ -150,21 +151,21 @@ bool bind_local_port(Lane& lane, const Socket& socket, SocketAddress address,
     if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
       continue;
     address.set_port(static_cast<std::uint16_t>(port));
-    if (::bind(socket.fd(), address.get(), address.size) == 0) return true;
+    if (::bind(socket.get(), address.get(), address.size) == 0) return true;
     if (errno != EADDRINUSE) break;
   }
   return false;
 }
 
 /// Binds an outgoing socket to the first of `sources` that has its family, if there is one.
-Errno bind_source(Lane& lane, const Socket& socket, int family,
+Errno bind_source(Lane& lane, const Descriptor& socket, int family,
                   const std::vector<SocketAddress>& sources, TransportOptions::LocalPort rule) {
   if (family == AF_UNIX) return Errno::ok;
   for (const SocketAddress& source : sources) {
     if (source.storage.ss_family != family) continue;
     if (bind_local_port(lane, socket, source, rule)) return Errno::ok;
     set_option(socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
-    return ::bind(socket.fd(), source.get(), source.size) == 0 ? Errno::ok : last_errno();
+    return ::bind(socket.get(), source.get(), source.size) == 0 ? Errno::ok : last_errno();
   }
   SocketAddress any;
   any.storage.ss_family = static_cast<sa_family_t>(family);
@@ -178,23 +179,23 @@ Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& e
                                                const std::vector<SocketAddress>& sources,
                                                const TransportOptions& options) {
   const int family = address.storage.ss_family;
-  Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
+  Descriptor socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!socket) return socket_failed(last_errno(), "make a socket for", endpoint);
   tune(socket, family, options);
   if (const Errno code = bind_source(lane, socket, family, sources, options.local_port);
       code != Errno::ok)
     return socket_failed(code, "bind the socket for", endpoint);
-  if (::connect(socket.fd(), address.get(), address.size) != 0) {
+  if (::connect(socket.get(), address.get(), address.size) != 0) {
     if (errno != EINPROGRESS) return socket_failed(last_errno(), "connect to", endpoint);
-    FdWatch watch(lane, socket.fd());
+    FdWatch watch(lane, socket.get());
     const Nanos deadline = lane.now() + options.connect_timeout;
     for (;;) {
       int error = 0;
       socklen_t size = sizeof error;
-      ::getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size);
+      ::getsockopt(socket.get(), SOL_SOCKET, SO_ERROR, &error, &size);
       if (error != 0) return socket_failed(static_cast<Errno>(error), "connect to", endpoint);
       SocketAddress peer;
-      if (::getpeername(socket.fd(), peer.get(), &peer.size) == 0) break;
+      if (::getpeername(socket.get(), peer.get(), &peer.size) == 0) break;
       const Wake wake = watch.wait_writable(deadline);
       if (wake == Wake::canceled) return fail(Errno::canceled, "transport");
       if (wake == Wake::timed_out) return socket_failed(Errno::timedout, "connect to", endpoint);
@@ -218,24 +219,24 @@ Endpoint without_own_name(Endpoint endpoint) {
   return endpoint;
 }
 
-Result<Socket> bind_and_listen(const Endpoint& endpoint, const SocketAddress& address,
-                               const TransportOptions& options, bool shares_port) {
+Result<Descriptor> bind_and_listen(const Endpoint& endpoint, const SocketAddress& address,
+                                   const TransportOptions& options, bool shares_port) {
   const int family = address.storage.ss_family;
-  Socket socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (socket.fd() < 0) return socket_failed(last_errno(), "make a socket for", endpoint);
+  Descriptor socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!socket) return socket_failed(last_errno(), "make a socket for", endpoint);
   if (family == AF_UNIX) {
     ::unlink(endpoint.path.c_str());  // left by a process that did not exit cleanly
     // bind() gives the file this mode less the umask, so it is never more open than wanted.
-    if (::fchmod(socket.fd(), options.socket_mode) != 0)
+    if (::fchmod(socket.get(), options.socket_mode) != 0)
       return socket_failed(last_errno(), "set the mode of", endpoint);
   } else {
     set_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
     if (shares_port) set_option(socket, SOL_SOCKET, SO_REUSEPORT, 1);
   }
   if (family == AF_INET6) set_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
-  if (::bind(socket.fd(), address.get(), address.size) != 0)
+  if (::bind(socket.get(), address.get(), address.size) != 0)
     return socket_failed(last_errno(), "listen at", endpoint);
-  if (::listen(socket.fd(), options.listen_backlog) != 0)
+  if (::listen(socket.get(), options.listen_backlog) != 0)
     return socket_failed(last_errno(), "listen at", endpoint);
   return socket;
 }
@@ -248,7 +249,7 @@ Result<std::unique_ptr<Listener>> make_listener(Lane& lane, const Endpoint& endp
   // Without a family, one IPv6 socket would take IPv4 too, but not where IPv6 is switched off.
   if (family == AddressFamily::any && endpoint.host.empty()) family = AddressFamily::inet;
   TRY(const std::vector<SocketAddress> addresses, resolve(endpoint, family, true));
-  Result<Socket> socket = fail(Errno::noent, "transport", "no address to listen at");
+  Result<Descriptor> socket = fail(Errno::noent, "transport", "no address to listen at");
   for (const SocketAddress& address : addresses) {
     socket = bind_and_listen(endpoint, address, options, shares_port);
     if (socket) break;
@@ -257,7 +258,7 @@ Result<std::unique_ptr<Listener>> make_listener(Lane& lane, const Endpoint& endp
   Endpoint bound = endpoint;
   if (endpoint.kind == Endpoint::Kind::tcp) {
     SocketAddress local;
-    ::getsockname(socket->fd(), local.get(), &local.size);
+    ::getsockname(socket->get(), local.get(), &local.size);
     bound.port = local.port();
   }
   return std::make_unique<SocketListener>(*real, *std::move(socket), std::move(bound), options);

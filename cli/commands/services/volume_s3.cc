@@ -73,9 +73,7 @@ Parsed parse_s3_key(Session& session, const std::string& volume, Args args) {
     } else if (args[i] == "read-only") {
       fields["read_only"] = true;
     } else if (args[i] == "groups" && i + 1 < args.size() && !fields.contains("groups")) {
-      const auto groups = parse_s3_groups(args[++i]);
-      if (!groups) return std::unexpected(groups.error());
-      fields["groups"] = *groups;
+      TRY(fields["groups"], parse_s3_groups(args[++i]));
     } else {
       return std::unexpected(Refusal::usage());
     }

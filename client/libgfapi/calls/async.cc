@@ -20,10 +20,6 @@ struct Completion {
   bool fills_up = false;    ///< If the file ends in the last sector, the rest of that is zeroed.
 };
 
-Completion completion_of(const PrePostReply& reply) {
-  return {.prestat = reply.prestat, .poststat = reply.poststat};
-}
-
 constexpr std::size_t sector_bytes = 512;
 
 /// Zeroes the rest of a short read. QEMU reads whole sectors and treats a short count as an error.
@@ -169,6 +165,16 @@ int start_write(glfs_fd_t* file, std::span<const iovec> from, std::int64_t offse
                });
 }
 
+/// As start(), for a `change(Request&, const FdPtr&)` that returns a Result<PrePostReply>.
+template <class F>
+int start_change(glfs_fd_t* file, glfs_io_cbk callback, void* data, F change) {
+  return start(file, callback, data,
+               [change](Request& request, const FdPtr& fd, glfs_fd&) -> Result<Completion> {
+                 TRY(const PrePostReply reply, change(request, fd));
+                 return Completion{.prestat = reply.prestat, .poststat = reply.poststat};
+               });
+}
+
 bool is_range(std::int64_t offset, std::size_t size) {
   return offset >= 0 &&
          size <= static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max() - offset);
@@ -227,41 +233,29 @@ int glfs_pwritev_async(glfs_fd_t* fd, const struct iovec* iov, int count, off_t 
 }
 
 int glfs_fsync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data,
-               [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-                 TRY(const PrePostReply reply, sync(request, open, false));
-                 return completion_of(reply);
-               });
+  return start_change(
+      fd, fn, data, [](Request& request, const FdPtr& open) { return sync(request, open, false); });
 }
 int glfs_fdatasync_async(glfs_fd_t* fd, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data,
-               [](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-                 TRY(const PrePostReply reply, sync(request, open, true));
-                 return completion_of(reply);
-               });
+  return start_change(
+      fd, fn, data, [](Request& request, const FdPtr& open) { return sync(request, open, true); });
 }
 int glfs_ftruncate_async(glfs_fd_t* fd, off_t length, glfs_io_cbk fn, void* data) noexcept {
-  return start(fd, fn, data,
-               [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-                 TRY(const PrePostReply reply, truncate_file(request, open, length));
-                 return completion_of(reply);
-               });
+  return start_change(fd, fn, data, [=](Request& request, const FdPtr& open) {
+    return truncate_file(request, open, length);
+  });
 }
 int glfs_discard_async(glfs_fd_t* fd, off_t offset, size_t len, glfs_io_cbk fn,
                        void* data) noexcept {
-  return start(
-      fd, fn, data, [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-        TRY(const PrePostReply reply, punch(request, open, offset, static_cast<std::int64_t>(len)));
-        return completion_of(reply);
-      });
+  return start_change(fd, fn, data, [=](Request& request, const FdPtr& open) {
+    return punch(request, open, offset, static_cast<std::int64_t>(len));
+  });
 }
 int glfs_zerofill_async(glfs_fd_t* fd, off_t offset, off_t len, glfs_io_cbk fn,
                         void* data) noexcept {
-  return start(fd, fn, data,
-               [=](Request& request, const FdPtr& open, glfs_fd&) -> Result<Completion> {
-                 TRY(const PrePostReply reply, zero(request, open, offset, len));
-                 return completion_of(reply);
-               });
+  return start_change(fd, fn, data, [=](Request& request, const FdPtr& open) {
+    return zero(request, open, offset, len);
+  });
 }
 
 }  // extern "C"

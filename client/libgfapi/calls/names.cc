@@ -84,8 +84,7 @@ int at_name(glfs_t* fs, const char* path, Errno nameless, F&& body) {
   if (!fs) return failed(EINVAL);
   return status_of(fs->serve_name([&](Request& request) -> Result<Void> {
     TRY(Loc loc, request.name_at(path, nameless));
-    const auto outcome = body(request, std::move(loc));
-    if (!outcome) return std::unexpected(outcome.error());
+    TRY_VOID(body(request, std::move(loc)));
     return Void{};
   }));
 }

@@ -36,13 +36,6 @@ Outcome<Void> check_grant_name(const std::string& name) {
 
 }  // namespace
 
-std::vector<std::string> orphaned_grants(const ClusterState& state) {
-  std::vector<std::string> volumes;
-  for (const auto& [volume, grants] : state.settings.access.grants)
-    if (state.find(volume) == nullptr) volumes.push_back(volume);
-  return volumes;
-}
-
 Outcome<Void> check_transport_is_secure(const ClusterState& state, const Command& command) {
   if (state.settings.access.mode == admission::Mode::open) return Void{};
   const auto* create = std::get_if<CreateVolume>(&command);

@@ -48,15 +48,15 @@ TEST(LocalLink, EndsWithTheServer) {
 TEST(LocalLink, LeavesOtherSocketsAlone) {
   std::array<int, 2> ends{};
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
-  const Socket one(ends[0]), other(ends[1]);
+  const Descriptor one(ends[0]), other(ends[1]);
   const std::string letter = "a letter to somebody else";
-  ASSERT_EQ(::send(one.fd(), letter.data(), letter.size(), 0), std::ssize(letter));
-  const msg::LocalLink link{.pid = ::getpid(), .descriptor = other.fd(), .token = Gfid::root()};
-  const Result<Socket> taken = fetch_link_end(link);
+  ASSERT_EQ(::send(one.get(), letter.data(), letter.size(), 0), std::ssize(letter));
+  const msg::LocalLink link{.pid = ::getpid(), .descriptor = other.get(), .token = Gfid::root()};
+  const Result<Descriptor> taken = fetch_link_end(link);
   ASSERT_FALSE(taken);
   EXPECT_EQ(taken.error(), Errno::badf);
   std::array<char, 100> text{};
-  EXPECT_EQ(::recv(other.fd(), text.data(), text.size(), MSG_DONTWAIT), std::ssize(letter));
+  EXPECT_EQ(::recv(other.get(), text.data(), text.size(), MSG_DONTWAIT), std::ssize(letter));
 
   EXPECT_EQ(fetch_link_end({.pid = ::getpid(), .descriptor = 12345, .token = {}}).error(),
             Errno::badf);

@@ -160,9 +160,9 @@ TEST(ShmMemory, LeavesOtherFilesAlone) {
   offer.token = {};
   EXPECT_EQ(ShmBorrower::fetch(offer).error(), Errno::badf) << "another ledger";
   offer = (*lender)->offer();
-  const Socket unsealed(::memfd_create("unsealed", 0));
-  ASSERT_EQ(::ftruncate(unsealed.fd(), 4096), 0);
-  offer.memory = unsealed.fd();
+  const Descriptor unsealed(::memfd_create("unsealed", 0));
+  ASSERT_EQ(::ftruncate(unsealed.get(), 4096), 0);
+  offer.memory = unsealed.get();
   EXPECT_EQ(ShmBorrower::fetch(offer).error(), Errno::badf) << "it could become shorter";
 }
 

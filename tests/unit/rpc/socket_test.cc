@@ -35,21 +35,21 @@ class SocketTest : public testing::Test {
     lane.run();
   }
   /// A connection to the listener, whose socket belongs to the user.
-  Socket dial(uid_t user = ::geteuid()) const {
+  Descriptor dial(uid_t user = ::geteuid()) const {
     Endpoint at = listener->endpoint();
     if (at.host.empty()) at.host = "127.0.0.1";
     const SocketAddress address = resolve(at, AddressFamily::any, false)->front();
     ::setfsuid(user);
-    Socket socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    Descriptor socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
     ::setfsuid(::geteuid());
-    EXPECT_EQ(::connect(socket.fd(), address.get(), address.size), 0);
+    EXPECT_EQ(::connect(socket.get(), address.get(), address.size), 0);
     return socket;
   }
   bool accepts_as_privileged() const { return (*listener->accept())->peer().is_privileged; }
 
   /// The peer sends three bytes and closes while a fiber waits. Gives what the next receive gives.
   Result<std::size_t> receive_after_last_bytes(bool resets) const {
-    Socket peer = dial();
+    Descriptor peer = dial();
     const std::unique_ptr<Transport> stream = *listener->accept();
     std::array<char, 100> bytes{};
     const iovec into{.iov_base = bytes.data(), .iov_len = bytes.size()};
@@ -64,10 +64,10 @@ class SocketTest : public testing::Test {
       ended.notify_all();
     });
     this_fiber::sleep_for(std::chrono::milliseconds(10));
-    EXPECT_EQ(::send(peer.fd(), "bye", 3, 0), 3);
+    EXPECT_EQ(::send(peer.get(), "bye", 3, 0), 3);
     const linger abort{.l_onoff = 1, .l_linger = 0};
-    if (resets) ::setsockopt(peer.fd(), SOL_SOCKET, SO_LINGER, &abort, sizeof abort);
-    peer = Socket();
+    if (resets) ::setsockopt(peer.get(), SOL_SOCKET, SO_LINGER, &abort, sizeof abort);
+    peer = Descriptor();
     ended.wait_until([&] { return has_ended; }, Lane::current().now() + std::chrono::seconds(10));
     reader.close();
     return last;
@@ -93,7 +93,7 @@ TEST_F(SocketTest, AUnixSocketIsPrivateWhateverTheUmask) {
 TEST_F(SocketTest, TheListenersOwnUserIsPrivileged) {
   for (const Endpoint& endpoint : {tcp, local}) {
     with_listener(endpoint, [&] {
-      const Socket peer = dial();
+      const Descriptor peer = dial();
       EXPECT_TRUE(accepts_as_privileged()) << describe(endpoint);
     });
   }
@@ -104,7 +104,7 @@ TEST_F(SocketTest, AnIpv6ListenerIdentifiesPeersOfBothFamilies) {
   family = AddressFamily::inet6;
   for (const char* host : {"", "::1"}) {
     with_listener(Endpoint::tcp(host, 0), [&] {
-      const Socket peer = dial();
+      const Descriptor peer = dial();
       EXPECT_TRUE(accepts_as_privileged()) << host;
     });
   }
@@ -113,7 +113,7 @@ TEST_F(SocketTest, AnIpv6ListenerIdentifiesPeersOfBothFamilies) {
 TEST_F(SocketTest, AnotherUserIsNotPrivileged) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can make a socket for another user";
   with_listener(tcp, [&] {
-    const Socket peer = dial(other_user);
+    const Descriptor peer = dial(other_user);
     EXPECT_FALSE(accepts_as_privileged());
   });
 }
@@ -129,12 +129,12 @@ TEST_F(SocketTest, APeerThatHasClosedItsSocketIsNotPrivileged) {
 TEST_F(SocketTest, ProcNamesTheOwnerOfAnOpenSocket) {
   with_listener(tcp, [&] {
     const uid_t user = ::geteuid() == 0 ? other_user : ::geteuid();
-    Socket peer = dial(user);
+    Descriptor peer = dial(user);
     SocketAddress from, to;
-    ASSERT_EQ(::getsockname(peer.fd(), from.get(), &from.size), 0);
-    ASSERT_EQ(::getpeername(peer.fd(), to.get(), &to.size), 0);
+    ASSERT_EQ(::getsockname(peer.get(), from.get(), &from.size), 0);
+    ASSERT_EQ(::getpeername(peer.get(), to.get(), &to.size), 0);
     EXPECT_EQ(tcp_owner_in_proc(from, to), user);
-    peer = Socket();
+    peer = Descriptor();
     EXPECT_EQ(tcp_owner_in_proc(from, to), std::nullopt);
   });
 }
@@ -170,20 +170,20 @@ void die_with_unsent_data(const Endpoint& endpoint) {
 
 /// The data could be a write, which would arrive after the writes of the process's successor.
 TEST_F(SocketTest, TheKernelDiscardsTheUnsentDataOfAKilledProcess) {
-  const Socket listening(::socket(AF_INET, SOCK_STREAM, 0));
+  const Descriptor listening(::socket(AF_INET, SOCK_STREAM, 0));
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof address;
-  ASSERT_EQ(::bind(listening.fd(), reinterpret_cast<sockaddr*>(&address), size), 0);
-  ASSERT_EQ(::listen(listening.fd(), 1), 0);
-  ASSERT_EQ(::getsockname(listening.fd(), reinterpret_cast<sockaddr*>(&address), &size), 0);
+  ASSERT_EQ(::bind(listening.get(), reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(::listen(listening.get(), 1), 0);
+  ASSERT_EQ(::getsockname(listening.get(), reinterpret_cast<sockaddr*>(&address), &size), 0);
   ASSERT_EXIT(die_with_unsent_data(Endpoint::tcp("127.0.0.1", ntohs(address.sin_port))),
               testing::KilledBySignal(SIGKILL), "");
-  const Socket accepted(::accept(listening.fd(), nullptr, nullptr));
+  const Descriptor accepted(::accept(listening.get(), nullptr, nullptr));
   std::string data(1 << 20, 0);
   ssize_t count = 1;
-  while (count > 0) count = ::read(accepted.fd(), data.data(), data.size());
+  while (count > 0) count = ::read(accepted.get(), data.data(), data.size());
   EXPECT_EQ(count < 0 ? errno : 0, ECONNRESET);
 }
 
