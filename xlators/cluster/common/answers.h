@@ -37,18 +37,23 @@ ChildSet failed(const A& answers) {
 }
 template <class A>
 ChildSet failed_with(const A& answers, Errno code) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error() == code) set.add(child);
-  return set;
+  return failed(answers).where([&](std::size_t child) { return answers[child]->error() == code; });
+}
+/// The children whose error, or whose reply, has the key.
+template <class A>
+ChildSet failed_with(const A& answers, KeyName key) {
+  return failed(answers).where(
+      [&](std::size_t child) { return answers[child]->error().xdata.contains(key); });
+}
+template <class A>
+ChildSet succeeded_with(const A& answers, KeyName key) {
+  return succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->xdata.contains(key); });
 }
 /// The children that synced their current state, but report changes lost in an earlier crash.
 template <class A>
 ChildSet with_earlier_loss(const A& answers) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) set.add(child);
-  return set;
+  return failed_with(answers, recovery_keys::earlier_loss);
 }
 /// The children that report that the object does not exist.
 template <class A>
@@ -82,9 +87,8 @@ template <class Value>
 ChildSet most_alike(ChildSet children, Value value) {
   ChildSet best;
   for (const std::size_t child : children) {
-    ChildSet alike;
-    for (const std::size_t other : children)
-      if (value(other) == value(child)) alike.add(other);
+    const ChildSet alike =
+        children.where([&](std::size_t other) { return value(other) == value(child); });
     if (alike.size() > best.size()) best = alike;
   }
   return best;
@@ -105,10 +109,8 @@ bool is_disk_error(Errno code);
 /// The children that failed with a disk error.
 template <class A>
 ChildSet with_disk_error(const A& answers) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (is_disk_error(answers[child]->error().code)) set.add(child);
-  return set;
+  return failed(answers).where(
+      [&](std::size_t child) { return is_disk_error(answers[child]->error().code); });
 }
 
 }  // namespace ashlar::cluster

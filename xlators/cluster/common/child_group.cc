@@ -82,10 +82,8 @@ Sessions ChildGroup::sessions() const {
 }
 
 ChildSet ChildGroup::same_session(ChildSet set, const Sessions& sessions) const {
-  ChildSet same;
-  for (const std::size_t child : set& up_)
-    if (children_[child].session == sessions[child]) same.add(child);
-  return same;
+  return (set & up_).where(
+      [&](std::size_t child) { return children_[child].session == sessions[child]; });
 }
 
 Result<FdPtr> ChildGroup::child_fd(std::size_t child, const FdPtr& fd) {

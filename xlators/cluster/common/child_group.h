@@ -242,10 +242,8 @@ class ChildGroup {
   /// The children that have refused a removal because another client holds the file lock.
   template <class AnswersOfFop>
   static ChildSet yielded(const AnswersOfFop& answers) {
-    ChildSet found;
-    for (const std::size_t child : failed(answers))
-      if (file_lock::has_yielded(answers[child]->error())) found.add(child);
-    return found;
+    return failed(answers).where(
+        [&](std::size_t child) { return file_lock::has_yielded(answers[child]->error()); });
   }
   /// Runs `ask(child)`, which returns a Result<F::Reply>, for all of `targets` at once. Suspends.
   template <class F, class Ask>

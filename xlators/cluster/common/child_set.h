@@ -43,6 +43,14 @@ class ChildSet {
   constexpr std::size_t size() const { return static_cast<std::size_t>(std::popcount(bits_)); }
   /// The lowest index. The set must not be empty.
   constexpr std::size_t front() const { return static_cast<std::size_t>(std::countr_zero(bits_)); }
+  /// The children for which `is_wanted(child)` is true, which is called in ascending order.
+  template <class Predicate>
+  ChildSet where(Predicate is_wanted) const {
+    ChildSet wanted;
+    for (const std::size_t child : *this)
+      if (is_wanted(child)) wanted.add(child);
+    return wanted;
+  }
 
   friend constexpr ChildSet operator&(ChildSet a, ChildSet b) {
     return ChildSet(a.bits_ & b.bits_);

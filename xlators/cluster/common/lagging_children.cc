@@ -53,10 +53,8 @@ void LaggingChildren::child_changed(std::size_t child) {
 }
 
 ChildSet LaggingChildren::reported_within(Nanos time) const {
-  ChildSet reported;
-  for (const std::size_t child : group_.up())
-    if (reported_at_[child] > group_.lane().now() - time) reported.add(child);
-  return reported;
+  return group_.up().where(
+      [&](std::size_t child) { return reported_at_[child] > group_.lane().now() - time; });
 }
 
 /// Runs for as long as a child lags. Suspends.

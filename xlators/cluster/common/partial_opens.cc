@@ -15,10 +15,7 @@ PartialOpens::PartialOpens(ChildGroup& group, Nursery& nursery) : group_(group),
 
 ChildSet PartialOpens::missing(Fd& fd) const {
   const OpenFd& open = *group_.open_fd(fd);
-  ChildSet children;
-  for (const std::size_t child : group_.all())
-    if (!open.fds[child]) children.add(child);
-  return children;
+  return group_.all().where([&](std::size_t child) { return !open.fds[child]; });
 }
 
 void PartialOpens::watch(Fd& fd) {

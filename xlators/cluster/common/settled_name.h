@@ -19,10 +19,8 @@ inline bool settles_name(const Lookup& op) {
 /// The children on which the name leads to `gfid`, or that lack the name if `gfid` is null.
 inline ChildSet confirming(const Answers<Lookup>& answers, const Gfid& gfid) {
   if (gfid.is_null()) return without_object(answers);
-  ChildSet found;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->stat.gfid == gfid) found.add(child);
-  return found;
+  return succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->stat.gfid == gfid; });
 }
 
 /// Answers the lookup as any other, and then calls `settle(const Gfid&)` with the gfid that it has

@@ -17,10 +17,8 @@ inline bool is_disk_error(Errno code) {
 }
 template <class A>
 ChildSet with_disk_error(const A& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (is_disk_error(answers[child]->error().code)) children.add(child);
-  return children;
+  return failed(answers).where(
+      [&](std::size_t child) { return is_disk_error(answers[child]->error().code); });
 }
 
 /// The children of a disperse set, and the geometry of its files. Child i holds fragment i, which

@@ -449,9 +449,8 @@ bool Disperse::has_undecided_attributes(const Answers<Lookup>& answers, ChildSet
     return EcXattrs::read((*answers[child])->xdata).version;
   };
   // An object that heal has just created has no version, and takes no part in the decision.
-  ChildSet versioned;
-  for (const std::size_t child : having)
-    if (!version(child).is_zero()) versioned.add(child);
+  const ChildSet versioned =
+      having.where([&](std::size_t child) { return !version(child).is_zero(); });
   return versioned.size() > 1 && !group_.is_enough(most_alike(versioned, [&](std::size_t child) {
     return version(child).metadata;
   }));

@@ -18,26 +18,17 @@ namespace {
 
 /// The bricks that have failed a write and could not restore what it had replaced.
 ChildSet with_torn_fragment(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(write_ranges::not_restored)) children.add(child);
-  return children;
+  return failed_with(answers, write_ranges::not_restored);
 }
 
 /// The bricks on which a checkpoint has begun since the first write after the base.
 ChildSet with_older_writes(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(keys::write_state)) children.add(child);
-  return children;
+  return succeeded_with(answers, keys::write_state);
 }
 
 /// The bricks that have refused a write because of keys::only_if_fresh.
 ChildSet awaiting_sync(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(keys::only_if_fresh)) children.add(child);
-  return children;
+  return failed_with(answers, keys::only_if_fresh);
 }
 
 void make_atomic(Write& op, std::uint64_t step, std::uint64_t size, ChildSet targets,

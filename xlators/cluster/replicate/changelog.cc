@@ -74,10 +74,8 @@ ChildSet accused(const Witnesses& witnesses, ChangeType type) {
 }
 
 ChildSet self_accused(const Witnesses& witnesses, ChangeType type) {
-  ChildSet children;
-  for (const std::size_t child : present_in(witnesses))
-    if (witnesses[child]->pending[child][type] != 0) children.add(child);
-  return children;
+  return present_in(witnesses).where(
+      [&](std::size_t child) { return witnesses[child]->pending[child][type] != 0; });
 }
 
 ChildSet present_in(const Witnesses& witnesses) {

@@ -7,10 +7,8 @@ namespace ashlar::replicate {
 namespace {
 
 ChildSet with_fault(const Witnesses& witnesses, ChangeType type) {
-  ChildSet marked;
-  for (const std::size_t child : present_in(witnesses))
-    if (witnesses[child]->faults[type] != 0) marked.add(child);
-  return marked;
+  return present_in(witnesses).where(
+      [&](std::size_t child) { return witnesses[child]->faults[type] != 0; });
 }
 
 Result<DictReply> add_to_dirty(Group& group, Call& call, std::size_t child, const InodePtr& inode,

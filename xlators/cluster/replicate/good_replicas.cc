@@ -31,10 +31,7 @@ ChildSet answered(const ReplicaStates& seen) {
 }
 
 ChildSet with_loss(const ReplicaStates& seen) {
-  ChildSet children;
-  for (const std::size_t child : answered(seen))
-    if (seen[child]->loss != 0) children.add(child);
-  return children;
+  return answered(seen).where([&](std::size_t child) { return seen[child]->loss != 0; });
 }
 
 namespace {

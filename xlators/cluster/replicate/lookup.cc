@@ -63,9 +63,7 @@ bool differ_in_nlink(const Lookup& op, const Answers<Lookup>& answers) {
 /// A brick that has just replaced another has an empty root, which is not blamed yet. It lacks the
 /// mdata xattr, so it is not read while a replica with that xattr is readable.
 void leave_out_new(const Answers<Lookup>& answers, Readable& readable) {
-  ChildSet with_times;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(keys::mdata)) with_times.add(child);
+  const ChildSet with_times = succeeded_with(answers, keys::mdata);
   if (!(readable.data & with_times).empty()) readable.data &= with_times;
   if (!(readable.metadata & with_times).empty()) readable.metadata &= with_times;
 }
@@ -187,9 +185,7 @@ Answers<Lookup> Replicate::send_before_rmdir(Call& call, const Lookup& request,
                                              const Gfid& directory) {
   Answers<Lookup> answers =
       locks_.lock_with_lookup(inodes().intern(directory, S_IFDIR), call, request);
-  ChildSet confirming;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(compound_keys::before_rmdir)) confirming.add(child);
+  const ChildSet confirming = succeeded_with(answers, compound_keys::before_rmdir);
   if (confirming != group_.all())
     for (const std::size_t child : confirming)
       (*answers[child])->xdata.erase(compound_keys::before_rmdir);

@@ -38,9 +38,7 @@ void Replicate::record_indices(const Answers<Lookup>& answers, const Sessions& s
 void Replicate::record_index_state(const Answers<Lookup>& answers, const Sessions& sessions,
                                    Nanos asked_at) {
   record_indices(answers, sessions, asked_at);
-  ChildSet with_times;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(keys::mdata)) with_times.add(child);
+  const ChildSet with_times = succeeded_with(answers, keys::mdata);
   finds_names_ = !succeeded(answers).empty();
   if (finds_names_) has_times_ = with_times.contains(succeeded(answers));
 }

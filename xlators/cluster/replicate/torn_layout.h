@@ -19,9 +19,8 @@ inline ChildSet with_minority_layout(const Answers<Lookup>& answers, ChildSet am
   for (const std::size_t child : (among & succeeded(answers)))
     if (layout(child)) with_layout.add(child);
   for (const std::size_t child : with_layout) {
-    ChildSet equal;
-    for (const std::size_t other : with_layout)
-      if (layout(other) == layout(child)) equal.add(other);
+    const ChildSet equal =
+        with_layout.where([&](std::size_t other) { return layout(other) == layout(child); });
     if (equal.size() > majority.size()) majority = equal;
   }
   return with_layout - majority;

@@ -10,10 +10,8 @@ namespace ashlar::replicate {
 namespace {
 
 ChildSet unverified_among(const ReplicaStates& seen) {
-  ChildSet children;
-  for (const std::size_t child : answered(seen))
-    if (seen[child]->unverified_since) children.add(child);
-  return children;
+  return answered(seen).where(
+      [&](std::size_t child) { return seen[child]->unverified_since.has_value(); });
 }
 
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
@@ -157,10 +155,9 @@ bool needs_name_recovery(const ReplicaStates& seen, ChildSet arbiters) {
 }
 
 ChildSet with_power_loss(const ReplicaStates& seen) {
-  ChildSet children;
-  for (const std::size_t child : unverified_among(seen))
-    if (seen[child]->unverified_since != peer_counts::reverted_checkpoint_s) children.add(child);
-  return children;
+  return unverified_among(seen).where([&](std::size_t child) {
+    return seen[child]->unverified_since != peer_counts::reverted_checkpoint_s;
+  });
 }
 
 ChildSet with_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {

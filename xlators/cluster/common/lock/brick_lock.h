@@ -66,10 +66,7 @@ void request_second_unlock(Dict& xdata, const BrickLock& lock);
 /// The children that granted the lock of request_lock_first().
 template <class A>
 ChildSet with_first_lock(const A& answers) {
-  ChildSet granted;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(compound_keys::lock_first)) granted.add(child);
-  return granted;
+  return succeeded_with(answers, compound_keys::lock_first);
 }
 /// The reply to the XATTROP that was attached to a request; nothing if the brick did not run it.
 std::optional<Result<DictReply>> counters_in(const Dict& reply_xdata);

@@ -18,10 +18,8 @@ Lk unlock_request(FdPtr fd, Flock range) {
 }
 
 ChildSet refusers_in(const Answers<Lk>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (is_lock_refusal(answers[child]->error().code)) children.add(child);
-  return children;
+  return failed(answers).where(
+      [&](std::size_t child) { return is_lock_refusal(answers[child]->error().code); });
 }
 
 /// Two rivals can each get some of the children, and the first child decides between them. The

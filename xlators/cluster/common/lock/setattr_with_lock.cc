@@ -70,9 +70,7 @@ void SetattrWithLock::finish(bool has_succeeded, const Dict& dirty) {
 }
 
 bool has_partial_setattr(const ChildGroup& group, Answers<Write>& answers) {
-  ChildSet changed;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(compound_keys::then_setattr)) changed.add(child);
+  const ChildSet changed = succeeded_with(answers, compound_keys::then_setattr);
   if (changed == group.all()) return false;
   for (const std::size_t child : changed)
     (*answers[child])->xdata.erase(compound_keys::then_setattr);

@@ -160,10 +160,7 @@ ChildSet NameSurvey::with_unknown_links(const Gfid& file) const {
   };
   std::size_t fewest = SIZE_MAX;
   for (const std::size_t brick : object.holders) fewest = std::min(fewest, count(brick));
-  ChildSet found;
-  for (const std::size_t brick : object.holders)
-    if (count(brick) > fewest) found.add(brick);
-  return found;
+  return object.holders.where([&](std::size_t brick) { return count(brick) > fewest; });
 }
 
 /// Looks for links that no back reference shows, in the directories that are known by now.

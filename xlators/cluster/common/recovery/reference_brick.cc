@@ -9,10 +9,7 @@ namespace {
 
 /// Those of `bricks` on which the name leads to the same object as on `other`.
 ChildSet agreeing_with(const NameSurvey::Targets& targets, ChildSet bricks, std::size_t other) {
-  ChildSet agreeing;
-  for (const std::size_t brick : bricks)
-    if (targets[brick] == targets[other]) agreeing.add(brick);
-  return agreeing;
+  return bricks.where([&](std::size_t brick) { return targets[brick] == targets[other]; });
 }
 
 std::size_t most_names(const NameSurvey& survey, ChildSet bricks, const Gfid& object) {

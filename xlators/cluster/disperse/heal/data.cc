@@ -127,9 +127,8 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
   const std::uint64_t offset = group_.in_fragment(begin);
   const std::vector<FragmentRun> runs = fragment_runs(group_, got.data);
   const bool is_hole = std::ranges::all_of(runs, &FragmentRun::is_zeros);
-  ChildSet targets;
-  for (const std::size_t sink : plan.sinks)
-    if (!is_hole || offset < plan.lengths[sink]) targets.add(sink);
+  const ChildSet targets =
+      plan.sinks.where([&](std::size_t sink) { return !is_hole || offset < plan.lengths[sink]; });
   const std::vector<IoBuf> fragments =
       encode_payload(group_.codec(), Payload(got.data), targets, call.priority);
   const Answers<Write> answers =

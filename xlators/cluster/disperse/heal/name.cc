@@ -17,10 +17,8 @@ namespace {
 bool is_linkto(const Iatt& stat) { return stat.is_regular() && (stat.mode & 07777) == S_ISVTX; }
 
 ChildSet with_null_gfid(const Answers<Lookup>& answers) {
-  ChildSet found;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->stat.gfid.is_null()) found.add(child);
-  return found;
+  return succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->stat.gfid.is_null(); });
 }
 
 }  // namespace

@@ -114,10 +114,8 @@ class Healer::Recovery final : public cluster::NameRecovery {
 
   /// The holders on which the file is more than the empty object that heal creates.
   static ChildSet with_version(const File& file) {
-    ChildSet found;
-    for (const std::size_t child : file.holders)
-      if (!version_in(**file.copies[child]).is_zero()) found.add(child);
-    return found;
+    return file.holders.where(
+        [&](std::size_t child) { return !version_in(**file.copies[child]).is_zero(); });
   }
   static Counters version_in(const Lookup::Reply& reply) {
     return EcXattrs::read(reply.xdata).version;

@@ -56,9 +56,8 @@ Result<Void> Healer::outvote(Call& call, const InodePtr& inode, ChildSet bricks,
 /// makes. An empty copy must not outvote a brick that has lost only unsynced changes.
 /// cost  0, or that of the lock. Suspends.
 bool Healer::align_old_copies(Call& call, const InodePtr& inode, const Inspection& seen) {
-  ChildSet versioned;
-  for (const std::size_t child : seen.having)
-    if (!seen.xattrs[child].version.is_zero()) versioned.add(child);
+  const ChildSet versioned =
+      seen.having.where([&](std::size_t child) { return !seen.xattrs[child].version.is_zero(); });
   if (versioned == seen.having || !group_.is_enough(versioned) ||
       (versioned & group_.unverified()).empty())
     return false;

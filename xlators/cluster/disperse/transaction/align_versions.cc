@@ -86,9 +86,8 @@ bool HeldLock::give_common_version(ChildSet bricks, const Answers<Lookup>& found
   // A brick with other data has other times.
   sources = group_.most_trusted((sources & bricks).empty() ? sources : sources & bricks);
   const Lookup::Reply& right = **found[sources.front()];
-  ChildSet sinks;
-  for (const std::size_t child : bricks)
-    if (seen_[child].version != common) sinks.add(child);
+  const ChildSet sinks =
+      bricks.where([&](std::size_t child) { return seen_[child].version != common; });
   const auto align = [&](std::size_t sink) -> Result<Xattrop::Reply> {
     const Lookup::Reply& there = **found[sink];
     if (!cluster::have_same_attributes(right, there) || !have_same_status(right, there))

@@ -265,9 +265,8 @@ Result<Void> HeldLock::mark_failed(ChildSet children) {
 }
 
 Result<Void> HeldLock::mark_suspects() {
-  ChildSet suspects;
-  for (const std::size_t child : damaged_)
-    if (fragments_[child].is_suspect) suspects.add(child);
+  const ChildSet suspects =
+      damaged_.where([&](std::size_t child) { return fragments_[child].is_suspect; });
   return mark_failed(suspects);
 }
 

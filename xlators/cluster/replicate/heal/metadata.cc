@@ -26,9 +26,7 @@ std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet 
 /// Only a replica that has stored times and is not blamed for anything can replace `source`.
 std::size_t source_of_times(const Answers<Lookup>& answers, const ReplicaStates& seen,
                             std::size_t source, ChildSet arbiters) {
-  ChildSet good;
-  for (const std::size_t child : succeeded(answers) - arbiters)
-    if ((*answers[child])->xdata.contains(keys::mdata)) good.add(child);
+  ChildSet good = succeeded_with(answers, keys::mdata) - arbiters;
   for (const ChangeType type : all_types) good -= accused(witnesses_of(seen), type);
   return with_latest_times(seen, source, good);
 }

@@ -19,10 +19,8 @@ struct Inspection {
   /// The children whose object has a gfid. An interrupted creation leaves an object without one,
   /// which has no other name and cannot be looked up on other children.
   ChildSet with_gfid() const {
-    ChildSet children;
-    for (const std::size_t child : answered(seen))
-      if (!seen[child]->stat.gfid.is_null()) children.add(child);
-    return children;
+    return answered(seen).where(
+        [&](std::size_t child) { return !seen[child]->stat.gfid.is_null(); });
   }
 };
 

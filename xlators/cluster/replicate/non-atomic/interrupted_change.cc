@@ -127,9 +127,8 @@ ChildSet InterruptedChange::failed_directories() {
   if (!are_all_up()) return failed;
   for (const std::size_t child : having_& in_doubt()) {
     const Iatt& stat = stat_on(child);
-    ChildSet alike;
-    for (const std::size_t other : having_)
-      if (identity_on(other) == identity_of(stat)) alike.add(other);
+    const ChildSet alike =
+        having_.where([&](std::size_t other) { return identity_on(other) == identity_of(stat); });
     if (!stat.is_dir() || group_.quorum().is_met(alike)) continue;
     const auto names = names_on(group_, call_, group_.inodes().intern(stat), child);
     if (names && names->empty()) failed.add(child);

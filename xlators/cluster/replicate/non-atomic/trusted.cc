@@ -115,9 +115,8 @@ ChildSet InterruptedChange::decisive() const {
   if (!(accused(witnesses, ChangeType::entry) | accused(witnesses, ChangeType::data)).empty())
     return {};
   for (const std::size_t child : present_) {
-    ChildSet alike;
-    for (const std::size_t other : present_)
-      if (identity_on(other) == identity_on(child)) alike.add(other);
+    const ChildSet alike =
+        present_.where([&](std::size_t other) { return identity_on(other) == identity_on(child); });
     // An interrupted creation leaves an object without a gfid.
     const bool is_made = !found_.seen[child] || !stat_on(child).gfid.is_null();
     if (!is_made || !group_.quorum().breaks_tie(alike)) continue;

@@ -15,9 +15,7 @@ NameDecision decide_name(const NameState& name, std::optional<ChildSet> overruli
   const ChildSet trusted = overruling.value_or(
       name.sources.empty() ? name.present : name.sources | name.with_unique_object);
   const ChildSet having = answered(name.objects), right = trusted & having;
-  ChildSet made;
-  for (const std::size_t child : right)
-    if (!stat(child).gfid.is_null()) made.add(child);
+  const ChildSet made = right.where([&](std::size_t child) { return !stat(child).gfid.is_null(); });
 
   // 2. While children are down, heal does nothing that their state could contradict.
   if (name.present.size() < name.objects.size()) {
@@ -74,10 +72,8 @@ NameDecision keep_object(const NameState& name, ChildSet trusted, std::size_t so
 }
 
 ChildSet with_same_gfid(const ReplicaStates& objects, std::size_t child) {
-  ChildSet same;
-  for (const std::size_t other : answered(objects))
-    if (objects[other]->stat.gfid == objects[child]->stat.gfid) same.add(other);
-  return same;
+  return answered(objects).where(
+      [&](std::size_t other) { return objects[other]->stat.gfid == objects[child]->stat.gfid; });
 }
 
 }  // namespace ashlar::replicate

@@ -192,10 +192,9 @@ Result<bool> NameRepair::must_wait(ChildSet keepers, ChildSet renamed_first, Awa
 }
 
 ChildSet LockedName::with_file_outside(ChildSet keepers) const {
-  ChildSet losers;
-  for (const std::size_t child : found_.with_gfid() - keepers)
-    if (!stat_on(child).is_dir()) losers.add(child);
-  return losers;
+  return (found_.with_gfid() - keepers).where([&](std::size_t child) {
+    return !stat_on(child).is_dir();
+  });
 }
 
 /// Returns a file that has only this name on one of `losers`, and another name on one of `keepers`.
