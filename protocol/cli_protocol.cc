@@ -2,6 +2,7 @@
 // file that instantiates the JSON parser takes seconds longer to compile.
 #include "protocol/cli_protocol.h"
 
+#include "protocol/encoding/big_endian.h"
 #include "protocol/json/bytes.h"
 
 namespace ashlar::cli_protocol {
@@ -9,20 +10,16 @@ namespace ashlar::cli_protocol {
 Result<std::string> encode_frame(std::string_view message) {
   if (message.size() > message_bytes_max)
     return fail(Errno::fbig, "cli-protocol", "message is longer than 16 MiB; ask for less at once");
-  const auto size = static_cast<std::uint32_t>(message.size());
   std::string frame;
   frame.reserve(frame_header_bytes + message.size());
-  for (int shift = 24; shift >= 0; shift -= 8)
-    frame.push_back(static_cast<char>((size >> shift) & 0xffU));
+  frame.append(to_big_endian(message.size(), frame_header_bytes));
   frame.append(message);
   return frame;
 }
 
 Result<std::optional<std::string>> take_frame(std::string& received) {
   if (received.size() < frame_header_bytes) return std::optional<std::string>{};
-  std::size_t size = 0;
-  for (std::size_t i = 0; i < frame_header_bytes; ++i)
-    size = (size << 8U) | static_cast<unsigned char>(received[i]);
+  const std::size_t size = from_big_endian(received, frame_header_bytes);
   if (size > message_bytes_max)
     return fail(Errno::fbig, "cli-protocol",
                 "peer announces a message of " + std::to_string(size) +

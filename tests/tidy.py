@@ -74,7 +74,7 @@ LARGE_CLASSES = {
     "xlators/cluster/replicate/heal/healer.h: Healer": 125,
     "xlators/cluster/replicate/replicate.h: Replicate": 117,
     "xlators/features/locks/locks.h: Locks": 125,
-    "xlators/features/shard/shard.h: Shard": 108,
+    "xlators/features/shard/shard.h: Shard": 107,
     "xlators/storage/posix/posix.h: Posix": 158,
 }
 

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "protocol/encoding/zeros.h"
+
 namespace ashlar::fsck {
 namespace {
 
@@ -26,16 +28,12 @@ Result<std::string> read_block(const Call& call, const FileRange& range, std::ui
   return bytes;
 }
 
-bool is_zero(std::string_view bytes) {
-  return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
-
 }  // namespace
 
 Result<bool> has_data(const Call& call, const FileRange& range) {
   for (std::uint64_t offset = range.begin; offset < range.end; offset += block_bytes) {
     TRY(const std::string bytes, read_block(call, range, offset));
-    if (!is_zero(bytes)) return true;
+    if (!has_only_zeros(bytes)) return true;
   }
   return false;
 }
@@ -133,7 +131,7 @@ Result<Void> LostFound::write_copy(const FileRange& range, const Loc& name,
   const auto fill = [&]() -> Result<Void> {
     for (std::uint64_t offset = range.begin; offset < range.end; offset += block_bytes) {
       TRY(const std::string bytes, read_block(call_, range, offset));
-      if (is_zero(bytes)) continue;
+      if (has_only_zeros(bytes)) continue;
       const Write write{.fd = copy.fd, .offset = offset, .data = Payload(IoBuf::copy_of(bytes))};
       TRY(const Write::Reply reply, send(volume_, writer, write));
       if (reply.written != bytes.size()) return fail(Errno::nospc);

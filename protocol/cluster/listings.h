@@ -3,7 +3,6 @@
 
 #include <dirent.h>
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +11,7 @@
 
 #include "core/fiber.h"
 #include "core/fops.h"
+#include "core/text_parts.h"
 #include "protocol/keys.h"
 
 namespace ashlar::listing_keys {
@@ -67,10 +67,9 @@ struct Report {
     const auto read_time = [&](Nanos& time) {
       std::string_view field;
       std::int64_t count = 0;
-      if (!read_field(field)) return false;
-      const auto [end, error] = std::from_chars(field.begin(), field.end(), count);
+      if (!read_field(field) || !parse_whole(field, count)) return false;
       time = Nanos(count);
-      return error == std::errc() && end == field.end();
+      return true;
     };
     Report report;
     if (!read_time(report.period)) return std::nullopt;

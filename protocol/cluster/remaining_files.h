@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/text_parts.h"
 #include "protocol/keys.h"
 
 namespace ashlar::remaining_files {
@@ -84,11 +85,7 @@ inline std::string encode(const Groups& groups) {
 
 /// Counts the files of an unknown code, which a later release may send, under Reason::error.
 inline Groups decode(std::string_view text) {
-  const auto next_field = [&] {
-    const std::string_view field = text.substr(0, text.find('\t'));
-    text.remove_prefix(std::min(field.size() + 1, text.size()));
-    return field;
-  };
+  const auto next_field = [&] { return take_until(text, '\t'); };
   Groups groups;
   while (!text.empty()) {
     const std::string_view code = next_field(), number = next_field();

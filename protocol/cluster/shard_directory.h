@@ -2,15 +2,12 @@
 // docs/internals/sharding.md.
 #pragma once
 
-#include <endian.h>
-
-#include <array>
 #include <cstdint>
-#include <cstring>
 #include <string_view>
 
 #include "core/dict.h"
 #include "core/gfid.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/keys.h"
 
 namespace ashlar::shard {
@@ -33,11 +30,9 @@ inline void request_sizes(Dict& xdata) {
 inline bool has_suspect_size(const Iatt& block_0, const Dict& xattrs) {
   const auto block_size = xattrs.get_bytes(block_size_key);
   if (!block_size || !block_0.is_regular()) return false;
-  std::array<std::uint64_t, 4> words{};
   const std::string_view sizes = xattrs.get_bytes(sizes_key).value_or("");
-  if (block_size->size() != sizeof words[0] || sizes.size() != sizeof words) return true;
-  std::memcpy(words.data(), sizes.data(), sizeof words);
-  const std::uint64_t size = be64toh(words[0]), blocks = be64toh(words[2]);
+  if (block_size->size() != 8 || sizes.size() != 32) return true;
+  const std::uint64_t size = from_big_endian(sizes), blocks = from_big_endian(sizes.substr(16));
   return size > INT64_MAX || blocks > INT64_MAX || size < block_0.size;
 }
 

@@ -49,6 +49,5 @@ namespace ashlar::generation {
 /// The caller repeats a creation, or another change, that it has acknowledged. An outdated graph
 /// answers its lookups, although they miss the files on a new brick.
 inline constexpr std::uint32_t repeats_creation_flag = 1U << 30, repeats_change_flag = 1U << 23;
-inline constexpr std::uint32_t repeat_flags = repeats_creation_flag | repeats_change_flag;
 
 }  // namespace ashlar::generation

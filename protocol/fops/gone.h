@@ -1,4 +1,5 @@
-// Recognizes the errors that mean that an object, or its name, does not exist.
+// Recognizes the errors that mean that an object, or its name, does not exist, and ignores
+// errors that a caller expects.
 #pragma once
 
 #include <optional>
@@ -23,6 +24,17 @@ Result<std::optional<T>> unless_gone(Result<T> outcome) {
   if (outcome) return std::optional<T>(*std::move(outcome));
   if (is_gone(outcome)) return std::nullopt;
   return std::unexpected(std::move(outcome).error());
+}
+
+/// Counts the error `expected` as success, and keeps all others. The value is dropped.
+template <class T>
+Result<Void> ignore_error(Errno expected, Result<T> outcome) {
+  if (outcome || outcome.error() == expected) return Void{};
+  return std::unexpected(std::move(outcome).error());
+}
+/// The same for the outcome of a system call.
+inline Errno ignore_error(Errno expected, Errno code) {
+  return code == expected ? Errno::ok : code;
 }
 
 }  // namespace ashlar

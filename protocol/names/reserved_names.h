@@ -22,6 +22,9 @@ inline constexpr std::string_view anonymous_prefix = ".glusterfs-anonymous-inode
 inline constexpr std::string_view stripe_piece_prefix = ".glusterfs-stripe-piece-";
 }  // namespace root_names
 
+/// Whether the name is one of the two that every directory has.
+inline bool is_dot(std::string_view name) { return name == "." || name == ".."; }
+
 struct ReservedName {
   std::string_view name;
   /// The row covers every name that begins with `name`.

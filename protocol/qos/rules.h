@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -15,6 +14,7 @@
 
 #include "core/options.h"
 #include "core/result.h"
+#include "core/text_parts.h"
 #include "core/units.h"
 #include "protocol/keys.h"
 
@@ -38,9 +38,7 @@ struct Rule {
 inline Result<std::uint64_t> parse_number(std::string_view what, std::string_view text,
                                           std::uint64_t low, std::uint64_t high) {
   std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error == std::errc() && stop == end && number >= low && number <= high) return number;
+  if (parse_whole(text, number) && number >= low && number <= high) return number;
   return fail(Errno::inval, {},
               fmt::format("{} {}: give a number from {} to {}", what, text, low, high));
 }

@@ -1,10 +1,12 @@
 // Collects and classifies the answers of a group's children to one fop.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <vector>
 
 #include "core/fops.h"
+#include "protocol/fops/gone.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/child_set.h"
 
@@ -64,8 +66,7 @@ ChildSet without_object(const A& answers) {
 /// either for a removed object, depending on whether it still knows the inode.
 template <class A>
 ChildSet refused_as(const A& answers, Errno code) {
-  const bool is_gone = code == Errno::noent || code == Errno::stale;
-  return is_gone ? without_object(answers) : failed_with(answers, code);
+  return is_gone(code) ? without_object(answers) : failed_with(answers, code);
 }
 /// The children that have the name without a gfid: the creation was interrupted, or the object was
 /// not created through the volume.
@@ -92,6 +93,28 @@ ChildSet most_alike(ChildSet children, Value value) {
     if (alike.size() > best.size()) best = alike;
   }
   return best;
+}
+
+/// The subset of `children` with the highest `value(child)`.
+template <class Value>
+ChildSet with_highest(ChildSet children, Value value) {
+  ChildSet best;
+  for (const std::size_t child : children) {
+    if (!best.empty() && value(child) > value(best.front())) best = {};
+    if (best.empty() || value(child) == value(best.front())) best.add(child);
+  }
+  return best;
+}
+
+/// Moves the fds out of the answers of `children`. That of `replier` is already in `reply`.
+template <class A, class Reply>
+std::array<FdPtr, children_max> take_fds(A& answers, ChildSet children, std::size_t replier,
+                                         Reply& reply) {
+  std::array<FdPtr, children_max> fds;
+  fds[replier] = std::move(reply.fd);
+  for (const std::size_t child : children - ChildSet::of(replier))
+    fds[child] = std::move((*answers[child])->fd);
+  return fds;
 }
 
 /// The error of a lookup that failed on every child. ENOENT is preferred, because a child that

@@ -23,19 +23,11 @@ ChildSet full_successes(const Answers<F>& answers) {
   ChildSet ok = succeeded(answers);
   const auto gfid = [&](auto child) { return (*answers[child])->stat.gfid; };
   if constexpr (std::same_as<F, Write>) {
-    std::uint32_t most = 0;
-    for (const std::size_t child : ok) most = std::max(most, (*answers[child])->written);
-    for (const std::size_t child : ok)
-      if ((*answers[child])->written < most) ok.remove(child);
+    ok = with_highest(ok, [&](std::size_t child) { return (*answers[child])->written; });
   } else if constexpr (std::same_as<F, CopyFileRange>) {
-    std::uint32_t most = 0;
-    for (const std::size_t child : ok) most = std::max(most, (*answers[child])->copied);
-    for (const std::size_t child : ok)
-      if ((*answers[child])->copied < most) ok.remove(child);
+    ok = with_highest(ok, [&](std::size_t child) { return (*answers[child])->copied; });
   } else if constexpr (std::same_as<F, Rename>) {
-    ChildSet kept_both;
-    for (const std::size_t child : ok)
-      if ((*answers[child])->xdata.contains(rename_keys::kept_both)) kept_both.add(child);
+    const ChildSet kept_both = succeeded_with(answers, rename_keys::kept_both);
     if (kept_both != ok) ok -= kept_both;
     ok = most_alike(ok, gfid);
   } else if constexpr (NewEntryOrPut<F>) {

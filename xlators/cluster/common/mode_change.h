@@ -22,9 +22,8 @@ Answers<F> wind_attribute_change(ChildGroup& group, ChildSet targets, ChildSet g
         (*answers[child])->xdata.erase(compound_keys::has_steps);
     if (!setattr_keys::has_conditions(op.xdata)) return answers;
     const auto mode_before = [&](std::size_t child) { return (*answers[child])->prestat.mode; };
-    ChildSet done;
-    for (const std::size_t child : succeeded(answers))
-      if (setattr_keys::applies_to(op.xdata, mode_before(child))) done.add(child);
+    const ChildSet done = succeeded(answers).where(
+        [&](std::size_t child) { return setattr_keys::applies_to(op.xdata, mode_before(child)); });
     const ChildSet kept = succeeded(answers) - done;
     if (done.empty() || kept.empty()) return answers;
     const std::size_t votes = (done & good).size(), against = (kept & good).size();

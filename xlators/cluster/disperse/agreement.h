@@ -59,10 +59,9 @@ inline cluster::ChildSet with_prevailing_attributes(const cluster::Answers<Looku
   const auto rank = [&](ChildSet some) { return std::pair(some.size(), !(some & latest).empty()); };
   cluster::ChildSet best;
   while (!voters.empty()) {
-    cluster::ChildSet same;
-    for (const std::size_t other : voters)
-      if (cluster::have_same_attributes(**answers[voters.front()], **answers[other]))
-        same.add(other);
+    const cluster::ChildSet same = voters.where([&](std::size_t other) {
+      return cluster::have_same_attributes(**answers[voters.front()], **answers[other]);
+    });
     if (rank(same) > rank(best)) best = same;
     voters -= same;
   }

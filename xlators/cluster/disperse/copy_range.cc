@@ -33,9 +33,8 @@ Result<CopyFileRange::Reply> copy_fragments(Group& group, Call& call, CopyFileRa
   op.xdata.set_int(clones::locked_key, 1);
   Answers<CopyFileRange> answers = group.wind_all(destination.members(), call, op);
   group.log_disk_errors("a copy", op.to->gfid(), answers);
-  ChildSet done;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->copied == op.size) done.add(child);
+  const ChildSet done = succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->copied == op.size; });
   if (!group.is_quorum(done)) {
     if (failed(answers).empty())
       return group.raise(Errno::io, "fragments of the source are too short");

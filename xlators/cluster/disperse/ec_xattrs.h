@@ -72,9 +72,8 @@ struct EcXattrs {
 /// `late_commit_step`. `xattrs_of` returns the EcXattrs of a child.
 template <class XattrsOf>
 cluster::ChildSet without_late_commit(cluster::ChildSet members, XattrsOf xattrs_of) {
-  cluster::ChildSet lacking;
-  for (const std::size_t child : members)
-    if (!xattrs_of(child).has_late_commit()) lacking.add(child);
+  const cluster::ChildSet lacking =
+      members.where([&](std::size_t child) { return !xattrs_of(child).has_late_commit(); });
   return lacking == members ? cluster::ChildSet() : lacking;
 }
 

@@ -37,11 +37,8 @@ Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
   const ChildSet opened = succeeded(answers);
   if (!group_.is_enough(opened)) return std::unexpected(group_.relevant_error(answers));
   typename F::Reply reply = std::move(**answers[opened.front()]);
-  std::array<FdPtr, children_max> fds;
-  fds[opened.front()] = std::move(reply.fd);
-  for (const std::size_t child : opened)
-    if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
+  reply.fd =
+      group_.make_fd(inode, flags, call.pid, take_fds(answers, opened, opened.front(), reply));
   group_.open_fd(*reply.fd)->flags = brick_flags;
   return reply;
 }
@@ -184,8 +181,7 @@ Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   group_.log_disk_errors("a sync", directory->gfid(), answers);
   Result<HeldLockPtr> acquired = locks_.acquire(directory, {}, call, false);
   if (!acquired) {
-    const bool is_removed = acquired.error() == Errno::noent || acquired.error() == Errno::stale;
-    if (is_removed && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
+    if (is_gone(acquired.error()) && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
     return std::unexpected(std::move(acquired.error()));
   }
   const LockRef held(locks_, *std::move(acquired));

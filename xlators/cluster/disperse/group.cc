@@ -77,8 +77,7 @@ bool& Group::has_unsynced_writes(Inode& inode) const {
 }
 
 Error Group::relevant_error(Error error, ChildSet lacking) const {
-  const bool says_absent = error == Errno::noent || error == Errno::stale;
-  if (!says_absent || !is_enough(all() - lacking)) return error;
+  if (!is_gone(error) || !is_enough(all() - lacking)) return error;
   Error undecided =
       raise(Errno::notconn, "too few bricks that have the object can be reached").error();
   undecided.xdata.set_int(disperse_keys::undecided_key, 1);

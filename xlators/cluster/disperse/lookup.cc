@@ -48,9 +48,7 @@ bool is_busy(const Answers<Lookup>& answers) {
 /// that change final.
 bool has_change_in_doubt(const Group& group, const Answers<Lookup>& answers, ChildSet up_to_date) {
   if (up_to_date == group.all()) return false;
-  for (const std::size_t child : up_to_date)
-    if ((*answers[child])->xdata.contains(keys::last_targets)) return true;
-  return false;
+  return !(up_to_date & succeeded_with(answers, keys::last_targets)).empty();
 }
 
 /// Whether the bricks found the name, but its object was removed before the lookup finished.
@@ -351,8 +349,7 @@ Result<Void> Disperse::settle_name(Call& call, const Loc& name, const Gfid& gfid
   const Shield shield;
   Result<HeldLockPtr> acquired = locks_.acquire(name.parent, {}, call, false);
   if (!acquired) {
-    const bool is_gone = acquired.error() == Errno::noent || acquired.error() == Errno::stale;
-    if (is_gone && gfid.is_null()) return Void{};
+    if (is_gone(acquired.error()) && gfid.is_null()) return Void{};
     return std::unexpected(acquired.error());
   }
   const LockRef held(locks_, *std::move(acquired));
@@ -520,11 +517,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
     if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));
   }
   const Iatt& first = (*answers[having.front()])->stat;
-  if (op.loc.inode && op.loc.gfid() != first.gfid) {
-    Error changed(Errno::stale, name());
-    changed.xdata.set_int(group_keys::gfid_changed, static_cast<std::int64_t>(1));
-    return std::unexpected(std::move(changed));
-  }
+  if (op.loc.inode && op.loc.gfid() != first.gfid) return group_keys::gfid_changed_error(name());
   const InodePtr inode = inodes().intern(first);
   if (has_undecided_attributes(answers, having)) {
     // An interrupted change may have the latest version. Taking the lock rolls it back; if that
@@ -580,8 +573,7 @@ Result<Fstat::Reply> Disperse::fop(Call& call, Fstat& op) {
     Lookup look{.loc = Loc::of(inode), .xdata = op.xdata};
     Result<Lookup::Reply> found = fop(call, look);
     if (found) return Fstat::Reply{.stat = found->stat, .xdata = std::move(found->xdata)};
-    const bool is_gone = found.error() == Errno::noent || found.error() == Errno::stale;
-    if (!is_gone) return std::unexpected(std::move(found.error()));
+    if (!is_gone(found.error())) return std::unexpected(std::move(found.error()));
   }
   return attributes(call, inode, fd, op.xdata);
 }

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include "protocol/encoding/zeros.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -59,8 +60,7 @@ Result<PrePostReply> Disperse::allocate(Call& call, HeldLock& held, const Falloc
 Result<PrePostReply> Disperse::write_zeros(Call& call, HeldLock& held, const FdPtr& fd,
                                            std::uint64_t begin, std::uint64_t end) {
   const std::uint64_t most = group_.align_up(std::min(zeros_at_a_time, end - begin));
-  const IoBuf zeros = IoBuf::allocate(most);
-  std::fill_n(zeros.data(), most, std::byte{0});
+  const IoBuf zeros = zero_filled(most);
   PrePostReply reply;
   for (std::uint64_t at = begin; at < end;) {
     // Stop at a stripe boundary, so that no stripe is written twice.

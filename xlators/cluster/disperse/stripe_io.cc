@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
@@ -136,8 +137,7 @@ bool StripeIo::decode_inline(const Answers<Lookup>& answers, ChildSet up_to_date
 /// A copy of the whole stripe at `offset`, zeros where the file has ended.
 Result<IoBuf> StripeIo::stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset) {
   const std::uint64_t bytes = group_.stripe_bytes();
-  IoBuf copy = IoBuf::allocate(bytes);
-  std::memset(copy.data(), 0, bytes);
+  IoBuf copy = zero_filled(bytes);
   if (offset >= held.size()) return copy;
   const std::uint64_t there = std::min(bytes, held.size() - offset);
   const auto known = std::ranges::find(held.stripes, offset, &HeldLock::Stripe::offset);
@@ -298,9 +298,8 @@ Result<PrePostReply> StripeIo::send_once(Call& call, HeldLock& held, const FdPtr
 Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Write>& answers,
                                               std::uint64_t bytes, std::uint64_t size,
                                               std::uint64_t step) {
-  ChildSet done;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->written == bytes) done.add(child);
+  const ChildSet done = succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->written == bytes; });
   held.exclude(held.healing() - done);
   const ChildSet counting = done & held.members();
   group_.log_disk_errors("a write", held.inode()->gfid(), answers);

@@ -13,6 +13,14 @@ inline bool is_absent(Errno code) { return is_gone(code); }
 /// The error can end when a brick reconnects or self-heal runs.
 inline bool is_transient(Errno code) { return code == Errno::notconn || code == Errno::io; }
 
+/// Fails with the first error among the answers, if there is one.
+template <class Outcomes>
+Result<Void> check_all(const Outcomes& answers) {
+  for (const auto& answer : answers)
+    if (!answer) return std::unexpected(answer.error());
+  return Void{};
+}
+
 /// A brick refused a new name because the layout of the parent directory has changed.
 inline bool is_stale_layout(const Error& error) {
   return error.xdata.contains(keys::preop_check_failed);

@@ -15,7 +15,6 @@ namespace dht_keys {
 inline constexpr KeyName not_while_open{"dont-unlink-for-open-fd"};
 inline constexpr KeyName force_replace{"force-replace"};
 inline constexpr KeyName sync_xattrs{"sync_backend_xattrs"};
-inline constexpr KeyName gfid_changed{"gfid-changed"};
 inline constexpr const char* layout_domain = "dht.layout.heal";
 inline constexpr const char* entry_domain = "dht.entry.sync";
 inline constexpr const char* migrate_domain = file_lock::domain;

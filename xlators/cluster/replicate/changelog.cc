@@ -79,10 +79,9 @@ ChildSet self_accused(const Witnesses& witnesses, ChangeType type) {
 }
 
 ChildSet present_in(const Witnesses& witnesses) {
-  ChildSet present;
-  for (std::size_t child = 0; child < witnesses.size(); ++child)
-    if (witnesses[child]) present.add(child);
-  return present;
+  return ChildSet::first_of(witnesses.size()).where([&](std::size_t child) {
+    return witnesses[child].has_value();
+  });
 }
 
 bool has_pending(const Witnesses& witnesses, ChangeType type) {
@@ -119,29 +118,17 @@ struct Matrix {
       for (std::size_t j = 0; j < size; ++j) blame[i][j] = witnesses[i]->pending[j][type];
   }
   /// The children that blame j and do not blame themselves.
-  ChildSet accusers_of(std::size_t j) const {
-    ChildSet accusers;
-    for (std::size_t i = 0; i < size; ++i)
-      if (!self_accused.contains(i) && blame[i][j] != 0) accusers.add(i);
-    return accusers;
-  }
+  ChildSet accusers_of(std::size_t j) const { return all_accusers_of(j) - self_accused; }
   /// Includes the children that blame themselves: they have seen every change since their creation.
   ChildSet all_accusers_of(std::size_t j) const {
-    ChildSet accusers;
-    for (std::size_t i = 0; i < size; ++i)
-      if (blame[i][j] != 0) accusers.add(i);
-    return accusers;
+    return ChildSet::first_of(size).where([&](std::size_t i) { return blame[i][j] != 0; });
   }
   std::size_t others_blamed_by(std::size_t i) const {
-    std::size_t count = 0;
-    for (std::size_t j = 0; j < size; ++j)
-      if (i != j && blame[i][j] != 0) ++count;
-    return count;
+    const ChildSet others = ChildSet::first_of(size) - ChildSet::of(i);
+    return others.where([&](std::size_t j) { return blame[i][j] != 0; }).size();
   }
   bool is_sink(std::size_t j, ChildSet sources) const {
-    for (const std::size_t i : sources - self_accused)
-      if (blame[i][j] != 0) return true;
-    return false;
+    return !(accusers_of(j) & sources).empty();
   }
 };
 

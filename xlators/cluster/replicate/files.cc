@@ -34,11 +34,8 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags,
     if (!lacking.empty()) return std::unexpected(answers[lacking.front()]->error());
   }
   typename F::Reply reply = std::move(**answers[opened.front()]);
-  std::array<FdPtr, children_max> fds;
-  fds[opened.front()] = std::move(reply.fd);
-  for (const std::size_t child : opened)
-    if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
+  reply.fd =
+      group_.make_fd(inode, flags, call.pid, take_fds(answers, opened, opened.front(), reply));
   skip_reported_sync_errors(group_, replicas_, *reply.fd);
   return reply;
 }

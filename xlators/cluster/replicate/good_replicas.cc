@@ -24,10 +24,9 @@ std::optional<Direction> direction_of(const Group& group, const Witnesses& witne
 }
 
 ChildSet answered(const ReplicaStates& seen) {
-  ChildSet children;
-  for (std::size_t child = 0; child < seen.size(); ++child)
-    if (seen[child]) children.add(child);
-  return children;
+  return ChildSet::first_of(seen.size()).where([&](std::size_t child) {
+    return seen[child].has_value();
+  });
 }
 
 ChildSet with_loss(const ReplicaStates& seen) {
@@ -40,9 +39,8 @@ namespace {
 /// there yet, which the file's own changelog does not show.
 ChildSet with_other_nlink(const ReplicaStates& seen, ChildSet replicas) {
   for (const std::size_t child : replicas) {
-    ChildSet odd;
-    for (const std::size_t other : replicas)
-      if (seen[other]->stat.nlink != seen[child]->stat.nlink) odd.add(other);
+    const ChildSet odd = replicas.where(
+        [&](std::size_t other) { return seen[other]->stat.nlink != seen[child]->stat.nlink; });
     if (odd.size() * 2 < replicas.size()) return odd;
   }
   return {};

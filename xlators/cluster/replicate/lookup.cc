@@ -26,9 +26,7 @@ ChildSet same_object(const Answers<Lookup>& answers, std::size_t chosen) {
 }
 
 ChildSet with_content(const Answers<Lookup>& answers, ChildSet children) {
-  for (const std::size_t child : children)
-    if (!(*answers[child])->xdata.contains(keys::content)) children.remove(child);
-  return children;
+  return children & succeeded_with(answers, keys::content);
 }
 
 bool has_entry_lock(const Answers<Lookup>& answers) {
@@ -526,11 +524,7 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
   const std::size_t chosen = replicas_.choose(having, (*answers[having.front()])->stat.gfid, false);
   const Iatt& stat = (*answers[chosen])->stat;
   const ChildSet same = same_object(answers, chosen);
-  if (op.loc.inode && op.loc.gfid() != stat.gfid) {
-    Error changed(Errno::stale, name());
-    changed.xdata.set_int(keys::gfid_changed, static_cast<std::int64_t>(1));
-    return std::unexpected(std::move(changed));
-  }
+  if (op.loc.inode && op.loc.gfid() != stat.gfid) return group_keys::gfid_changed_error(name());
   ReplicaStates seen(group_.size());
   for (const std::size_t child : same) seen[child] = replicas_.read(answers, child);
   const InodePtr inode = inodes().intern(stat);

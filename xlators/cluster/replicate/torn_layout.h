@@ -15,15 +15,8 @@ inline ChildSet with_minority_layout(const Answers<Lookup>& answers, ChildSet am
   const auto layout = [&](std::size_t child) {
     return (*answers[child])->xdata.get_bytes(keys::dht_layout);
   };
-  ChildSet with_layout, majority;
-  for (const std::size_t child : (among & succeeded(answers)))
-    if (layout(child)) with_layout.add(child);
-  for (const std::size_t child : with_layout) {
-    const ChildSet equal =
-        with_layout.where([&](std::size_t other) { return layout(other) == layout(child); });
-    if (equal.size() > majority.size()) majority = equal;
-  }
-  return with_layout - majority;
+  const ChildSet with_layout = (among & succeeded(answers)).where(layout);
+  return with_layout - most_alike(with_layout, layout);
 }
 
 }  // namespace ashlar::replicate

@@ -2,18 +2,13 @@
 #include <algorithm>
 #include <cstring>
 
+#include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/stripe/stripe.h"
 
 namespace ashlar::stripe {
 namespace {
-
-IoBuf zeros(std::size_t size) {
-  IoBuf buffer = IoBuf::allocate(size);
-  std::memset(buffer.data(), 0, size);
-  return buffer;
-}
 
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
@@ -92,10 +87,8 @@ Result<typename F::Reply> Stripe::open(Call& call, F& op, std::int32_t flags) {
   if (const ChildSet lost = failed(answers); !lost.empty())
     return std::move(*answers[lost.front()]);
   typename F::Reply reply = std::move(**answers[0]);
-  std::array<FdPtr, cluster::children_max> fds;
-  fds[0] = std::move(reply.fd);
-  for (const std::size_t child : others()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(op.loc.inode, flags, call.pid, std::move(fds));
+  reply.fd =
+      group_.make_fd(op.loc.inode, flags, call.pid, cluster::take_fds(answers, others(), 0, reply));
   return reply;
 }
 
@@ -191,7 +184,7 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     const std::uint64_t wanted = within(part, size);
     const Payload data = pieces[part.extent].data.slice(part.place, wanted);
     reply.data.append(data);
-    if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
+    if (data.size() < wanted) reply.data.append(zero_filled(wanted - data.size()));
   }
   return reply;
 }

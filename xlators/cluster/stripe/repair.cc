@@ -104,9 +104,8 @@ Result<Void> Stripe::remove_stray(const Call& caller, const Loc& loc, const Iatt
   if (stat.is_dir() && !lives) return remove_directory(call, loc, child);
   if (stat.is_dir()) {
     // A repair of the directory's correct name may just have taken it away.
-    const auto parked =
-        group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)});
-    if (!parked && !is_gone(parked.error())) return std::unexpected(parked.error());
+    TRY_VOID(
+        unless_gone(group_.wind(child, call, Rename{.from = loc, .to = parking_name(stat.gfid)})));
     return Void{};
   }
   if (lives)

@@ -35,8 +35,7 @@ Result<Void> Flags::load() {
 
 Result<Void> Flags::set(const Flag& flag) {
   if (flags_.contains(flag)) return Void{};
-  const Result<Iatt> made = secondary_.create(name_of_flag(flag), new_own_file());
-  if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+  TRY_VOID(ignore_error(Errno::exist, secondary_.create(name_of_flag(flag), new_own_file())));
   if (flag.kind == Flag::Kind::skipped) TRY_VOID(secondary_.sync(directory_of(flags_gfid)));
   flags_.insert(flag);
   return Void{};

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "core/single_user.h"
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar {
 namespace {
@@ -23,8 +24,6 @@ Errno make_directory(const std::string& path) {
   const Errno made = outcome_of(::mkdir(path.c_str(), record_directory_mode()));
   return made == Errno::exist ? Errno::ok : made;
 }
-
-bool is_dots(std::string_view name) { return name == "." || name == ".."; }
 
 /// "xattrop-<token>" and the like.
 bool is_base_file(IndexKind kind, std::string_view name) {
@@ -120,7 +119,7 @@ Errno IndexStore::remove_directory(const std::string& name, bool also_entries) c
     DIR* dir = (*opened)->dir;
     Errno error = Errno::ok;
     while (const dirent* entry = next_entry(dir, error))
-      if (!is_dots(entry->d_name) && ::unlinkat(::dirfd(dir), entry->d_name, 0) != 0 &&
+      if (!is_dot(entry->d_name) && ::unlinkat(::dirfd(dir), entry->d_name, 0) != 0 &&
           errno != ENOENT)
         return last_errno();
     if (error != Errno::ok) return error;
@@ -137,7 +136,7 @@ Result<std::uint64_t> IndexStore::count(IndexKind kind) const {
   std::uint64_t count = 0;
   Errno error = Errno::ok;
   while (const dirent* entry = next_entry(directory->dir, error))
-    if (!is_dots(entry->d_name) && !is_base_file(kind, entry->d_name)) ++count;
+    if (!is_dot(entry->d_name) && !is_base_file(kind, entry->d_name)) ++count;
   if (error != Errno::ok) return fail(error, {}, "cannot list " + path(kind));
   return count;
 }
@@ -166,7 +165,7 @@ Result<IndexListing> IndexStore::list(IndexKind kind, const std::string& below,
   Errno error = Errno::ok;
   while (const dirent* entry = next_entry(dir, error)) {
     const std::string_view name = entry->d_name;
-    if (is_dots(name)) continue;
+    if (is_dot(name)) continue;
     if (below.empty() && is_base_file(kind, name)) {
       struct stat st;
       if (name != current && ::fstatat(::dirfd(dir), entry->d_name, &st, 0) == 0 &&

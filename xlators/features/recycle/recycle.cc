@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "bin.h"
+#include "core/text_parts.h"
 #include "core/xlator.h"
 #include "directories.h"
 #include "expiry.h"
@@ -154,9 +155,7 @@ class Recycle final : public Xlator {
 
 void Recycle::apply(Options options) {
   options_ = std::move(options);
-  patterns_.clear();
-  for (const auto pattern : std::views::split(options_.exclude, ','))
-    patterns_.emplace_back(pattern.begin(), pattern.end());
+  patterns_ = split_at<std::string>(options_.exclude, ',');
   expiry_.configure(options_.ignores_age ? std::nullopt : std::optional(options_.days),
                     options_.min_free.value);
 }

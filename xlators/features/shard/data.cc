@@ -5,6 +5,7 @@
 #include <shared_mutex>
 
 #include "protocol/delegation.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/common/whole_read.h"
@@ -15,12 +16,6 @@ namespace ashlar::shard {
 namespace {
 
 constexpr std::int32_t sync_flags = O_SYNC | O_DSYNC;
-
-IoBuf zeros(std::size_t size) {
-  IoBuf buffer = IoBuf::allocate(size);
-  std::memset(buffer.data(), 0, size);
-  return buffer;
-}
 
 /// The number of bytes of a part that lie within the file.
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
@@ -105,7 +100,7 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
     const std::uint64_t wanted = within(segment.part, size);
     const Payload data = segment.data.slice(0, wanted);
     reply.data.append(data);
-    if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
+    if (data.size() < wanted) reply.data.append(zero_filled(wanted - data.size()));
   }
   return reply;
 }

@@ -23,7 +23,7 @@ Iatt reported_stat(FileState& state, Nanos sent, Dict& reply) {
 
 /// cost  1 round trip
 Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
-  ask_for_own(op.xdata);
+  request_sizes(op.xdata);
   const std::uint64_t asked = sizes_.changes();
   const Nanos sent = lane().now();
   Result<Lookup::Reply> reply = next(call, op);
@@ -43,7 +43,7 @@ Result<Lookup::Reply> Shard::handle(Call& call, Lookup& op) {
 /// cost  1 round trip
 template <class F>
 Result<StatReply> Shard::stat(Call& call, F& op) {
-  ask_for_own(op.xdata);
+  request_sizes(op.xdata);
   const std::uint64_t asked = sizes_.changes();
   const Nanos sent = lane().now();
   Result<StatReply> reply = next(call, op);
@@ -97,7 +97,7 @@ Result<Readdir::Reply> Shard::handle(Call& call, Readdir& op) { return list(call
 
 /// cost  as readdir
 Result<Readdirp::Reply> Shard::handle(Call& call, Readdirp& op) {
-  ask_for_own(op.xdata);
+  request_sizes(op.xdata);
   const std::uint64_t asked = sizes_.changes();
   const Nanos sent = lane().now();
   Result<Readdirp::Reply> reply = list(call, op);

@@ -97,11 +97,6 @@ Result<Void> Shard::refuse_own_names(const F& op) const {
 
 // --- Cached file state --------------------------------------------------------------------------
 
-void Shard::ask_for_own(Dict& xdata) {
-  xdata.set_uint(block_size_key, 0);
-  xdata.set_uint(sizes_key, 32);
-}
-
 void Shard::drop_own(Dict& xdata) {
   xdata.erase(block_size_key);
   xdata.erase(sizes_key);
@@ -115,7 +110,7 @@ FileStatePtr Shard::known(const Gfid& gfid) const {
   return file ? file->state : nullptr;
 }
 
-/// Updates the cache from a reply that has the xattrs of ask_for_own. Returns null if the file is
+/// Updates the cache from a reply that has the xattrs of request_sizes. Returns null if the file is
 /// not sharded.
 /// errors  io: the xattrs on the brick are damaged
 Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs,
@@ -145,7 +140,7 @@ Result<FileStatePtr> Shard::state_of(const Call& caller, const InodePtr& inode, 
   if (inode->type() != 0 && inode->type() != S_IFREG) return FileStatePtr();
   Call call = as_root(caller);
   Fstat op{.fd = fd};
-  ask_for_own(op.xdata);
+  request_sizes(op.xdata);
   const std::uint64_t asked = sizes_.changes();
   TRY(const Fstat::Reply reply, next(call, op));
   inode->set_type(reply.stat.mode);

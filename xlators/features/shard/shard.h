@@ -80,7 +80,6 @@ class Shard final : public EveryFopXlator<Shard> {
   Result<FileStatePtr> state_of(const Call& call, const InodePtr& inode, const FdPtr& fd);
   Result<FileStatePtr> update_state(const Iatt& stat, const Dict& xattrs, std::uint64_t asked);
   FileStatePtr known(const Gfid& gfid) const;
-  static void ask_for_own(Dict& xdata);
   static void drop_own(Dict& xdata);
   void to_logical_stat(Iatt& stat) const;
   void to_logical_prestat(Iatt& stat) const;

@@ -12,6 +12,7 @@
 
 #include "core/sync.h"
 #include "core/xlator.h"
+#include "protocol/encoding/zeros.h"
 
 namespace ashlar {
 namespace {
@@ -19,10 +20,6 @@ namespace {
 /// What clients send, and what the translators above need for their own state.
 template <class F>
 concept ThinArbiterFop = AnyOf<F, Lookup, Inodelk, Finodelk, Flush, Getxattr, Ipc, Statfs>;
-
-bool is_nonzero(std::string_view counter) {
-  return counter.find_first_not_of('\0') != std::string_view::npos;
-}
 
 }  // namespace
 
@@ -58,8 +55,8 @@ class ThinArbiterBrick final : public EveryFopXlator<ThinArbiterBrick> {
     std::size_t stale = 0;
     bool is_change = false, adds_brick = false;
     for (const auto& [key, value] : op.dict) {
-      const bool is_added = is_nonzero(op.dict.get_bytes(key.text()).value_or(""));
-      const bool is_stored = is_nonzero(stored.dict.get_bytes(key.text()).value_or(""));
+      const bool is_added = !has_only_zeros(op.dict.get_bytes(key.text()).value_or(""));
+      const bool is_stored = !has_only_zeros(stored.dict.get_bytes(key.text()).value_or(""));
       stale += is_added || is_stored ? 1 : 0;
       is_change = is_change || is_added;
       adds_brick = adds_brick || (is_added && !is_stored);

@@ -5,6 +5,7 @@
 #include <array>
 #include <string_view>
 
+#include "core/text_parts.h"
 #include "protocol/mount/system_calls.h"
 
 namespace ashlar::fuse {
@@ -35,9 +36,8 @@ constexpr std::array words = {
 AtimeFlags AtimeFlags::take_from(std::string& options) {
   AtimeFlags flags;
   std::string others;
-  for (std::size_t start = 0; start < options.size();) {
-    const std::size_t end = std::min(options.find(',', start), options.size());
-    const std::string_view option = std::string_view(options).substr(start, end - start);
+  for (std::string_view rest = options; !rest.empty();) {
+    const std::string_view option = take_until(rest, ',');
     const auto* word = std::ranges::find(words, option, &Word::name);
     if (word != words.end()) {
       flags.set = (flags.set & ~word->clear) | word->set;
@@ -45,7 +45,6 @@ AtimeFlags AtimeFlags::take_from(std::string& options) {
     } else {
       others.append(others.empty() ? "" : ",").append(option);
     }
-    start = end + 1;
   }
   options = std::move(others);
   return flags;

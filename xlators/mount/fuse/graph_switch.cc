@@ -3,6 +3,7 @@
 #include <span>
 
 #include "core/sync.h"
+#include "core/text_parts.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/request.h"
@@ -13,11 +14,7 @@ Result<InodePtr> Bridge::find_root(Graph& graph) {
   InodePtr root = graph.inodes().root();
   Lookup lookup{.loc = Loc::of(root)};
   TRY_VOID(graph.top().fop(call, lookup));
-  std::string_view rest = options_.subdir;
-  while (!rest.empty()) {
-    const std::string_view name = rest.substr(0, rest.find('/'));
-    rest.remove_prefix(std::min(rest.size(), name.size() + 1));
-    if (name.empty()) continue;
+  for (const std::string_view name : nonempty_parts(options_.subdir, '/')) {
     Lookup step{.loc = Loc::of(root, name)};
     auto found = graph.top().fop(call, step);
     if (!found)

@@ -14,6 +14,7 @@
 #include "activity.h"
 #include "core/statedump.h"
 #include "protocol/names/internal_xattrs.h"
+#include "protocol/names/reserved_names.h"
 
 namespace ashlar::delegation {
 
@@ -186,7 +187,5 @@ class Cache {
   Id last_id_ = 0;
   std::uint64_t capacity_ = 0, metadata_bytes_ = 0, content_bytes_ = 0, unread_bytes_ = 0;
 };
-
-inline bool is_dot(std::string_view name) { return name == "." || name == ".."; }
 
 }  // namespace ashlar::delegation

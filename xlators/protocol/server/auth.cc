@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstring>
 #include <vector>
 
@@ -51,10 +50,7 @@ bool in_range(std::string_view range, std::string_view address) {
       !parse_address(address, host, host_v4) || net_v4 != host_v4)
     return false;
   unsigned bits = 0;
-  const std::string_view digits = range.substr(slash + 1);
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), bits);
-  if (error != std::errc() || end != digits.data() + digits.size() || bits > (net_v4 ? 32 : 128))
-    return false;
+  if (!parse_whole(range.substr(slash + 1), bits) || bits > (net_v4 ? 32 : 128)) return false;
   for (std::size_t i = 0; bits > 0; ++i) {
     const unsigned taken = std::min(bits, 8u);
     const auto mask = static_cast<std::uint8_t>(0xff00u >> taken);

@@ -121,7 +121,7 @@ void map_old_parent(const Session& session, Link& op) {
 template <class F>
 Result<typename F::Reply> run_in_session(Server& server, Session& session, Call& call, F& op) {
   if constexpr (std::same_as<F, Lookup>) {
-    if (is_dot_name(op.loc.name)) return lookup_dot_name(session, call, op);
+    if (is_dot(op.loc.name)) return lookup_dot_name(session, call, op);
     if (session.subdir && names_shard_directory(session, op.loc))
       return lookup_shard_directory(session, server.inodes().root(), call, op);
   }

@@ -6,11 +6,10 @@
 
 #include "core/xlator.h"
 #include "protocol/keys.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/protocol/server/session.h"
 
 namespace ashlar::server {
-
-inline bool is_dot_name(std::string_view name) { return name == "." || name == ".."; }
 
 /// The parent of the client's root is that root. Suspends.
 inline Result<InodePtr> parent_of(const Session& session, const InodePtr& directory) {

@@ -4,7 +4,8 @@
 #include <unistd.h>
 
 #include <array>
-#include <charconv>
+
+#include "core/text_parts.h"
 
 namespace ashlar::posix {
 namespace {
@@ -12,8 +13,7 @@ namespace {
 Result<std::uint32_t> parse_mode(std::string_view xlator, std::string_view name,
                                  const std::string& text) {
   std::uint32_t mode = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
-  if (error == std::errc{} && end == text.data() + text.size() && mode <= 0777) return mode;
+  if (parse_whole(text, mode, 8) && mode <= 0777) return mode;
   return ashlar::detail::bad_option(xlator, name, text, "an octal number from 0000 to 0777");
 }
 

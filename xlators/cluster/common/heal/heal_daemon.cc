@@ -110,10 +110,9 @@ Result<Void> HealDaemon::verify_bricks(BrickVerification& verification) {
   if (unverified.empty() || !is_local(unverified.front())) return Void{};
   group_.log().info("{} of {} bricks may have lost changes: comparing their recent changes",
                     unverified.size(), group_.size());
-  const Result<std::size_t> compared = verification.run();
-  if (!compared) return std::unexpected(compared.error());
+  TRY(const std::size_t compared, verification.run());
   reached("heal daemon: unverified bricks are verified");
-  group_.log().info("the bricks are verified; {} objects had changed recently", *compared);
+  group_.log().info("the bricks are verified; {} objects had changed recently", compared);
   wake();
   return Void{};
 }

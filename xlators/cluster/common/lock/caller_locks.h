@@ -22,8 +22,7 @@ template <class A>
 Error lock_error(const ChildGroup& group, const A& answers, const IsEnough& is_enough) {
   Error error = most_relevant_error(answers);
   const ChildSet lacking = without_object(answers);
-  const bool is_absence = error == Errno::noent || error == Errno::stale;
-  if (!is_absence || is_enough(lacking) || !is_enough(group.all() - lacking)) return error;
+  if (!is_gone(error) || is_enough(lacking) || !is_enough(group.all() - lacking)) return error;
   return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
 }
 

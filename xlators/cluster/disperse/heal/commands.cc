@@ -23,20 +23,17 @@ std::optional<Result<DictReply>> Disperse::answer_heal_question(Call& call, cons
                                                                 const Dict& xdata) {
   DictReply reply;
   if (wanted == heal_names::info) {
-    Result<std::string> state = healer_.describe_state(call, inode);
-    if (!state) return std::unexpected(state.error());
-    reply.dict.set_text(DictKey(heal_names::state), *std::move(state));
+    TRY(std::string state, healer_.describe_state(call, inode));
+    reply.dict.set_text(DictKey(heal_names::state), std::move(state));
     return reply;
   }
   if (wanted == heal_now) {
     if (call.uid != 0) return raise(Errno::perm, "only root may start the heal of a file");
-    const Result<Healed> healed = healer_.heal(call, inode);
-    if (!healed) return std::unexpected(healed.error());
+    TRY_VOID(healer_.heal(call, inode));
     good_bricks_.forget(*inode);
-    const Result<ChildSet> good = good_children(call, inode);
-    if (!good) return std::unexpected(good.error());
-    reply.dict.set_text(DictKey(wanted), fmt::format("Good: {}, Bad: {}", digits(group_, *good),
-                                                     digits(group_, group_.all() - *good)));
+    TRY(const ChildSet good, good_children(call, inode));
+    reply.dict.set_text(DictKey(wanted), fmt::format("Good: {}, Bad: {}", digits(group_, good),
+                                                     digits(group_, group_.all() - good)));
     return reply;
   }
   if (wanted == heal_names::split_brain &&

@@ -90,9 +90,7 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode, const In
     // The trash gives a new directory the gfid of its predecessor at that path, and no version
     // xattr. If enough bricks have such a directory, the others have missed the removal of the old
     // one.
-    ChildSet successors;
-    for (const std::size_t child : answered)
-      if (!(*answers[child])->xdata.contains(keys::version)) successors.add(child);
+    const ChildSet successors = answered - succeeded_with(answers, keys::version);
     if (inode->is_dir() && !inode->is_root() && group_.is_enough(successors) &&
         !latest.version.is_zero() && !latest.is_healing())
       return outvote(call, inode, successors, latest.version);

@@ -71,12 +71,7 @@ ChildSet HeldLock::with_every_synced_change(const Answers<Lookup>& found,
         candidates.remove(other);
   }
   if (candidates.empty() && (answered_ | lacking_) == group_.all()) candidates = judges;
-  ChildSet newest;
-  for (const std::size_t child : candidates) {
-    if (!newest.empty() && version(child) > version(newest.front())) newest = {};
-    if (newest.empty() || version(child) == version(newest.front())) newest.add(child);
-  }
-  return newest;
+  return with_highest(candidates, version);
 }
 
 /// Gives `bricks` the newest attributes, and then the version `common`. They become dirty, so that

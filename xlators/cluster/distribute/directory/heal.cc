@@ -14,6 +14,7 @@
 #include <array>
 #include <functional>
 
+#include "core/text_parts.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"
@@ -200,8 +201,7 @@ Result<Void> DirectoryHeal::heal_root(Call& call, const InodePtr& inode) {
     TRY(const Dict xattrs, user_xattrs(call, inode, *source));
     if (!xattrs.empty()) {
       Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
-      for (const auto& answer : at_some<Setxattr>(fresh, call, [&](Child) { return set; }))
-        if (!answer) return std::unexpected(answer.error());
+      TRY_VOID(check_all(at_some<Setxattr>(fresh, call, [&](Child) { return set; })));
     }
   }
   if (view.attributes_differ) TRY_VOID(heal_attributes(call, view, is_partial ? fresh : all_));
@@ -253,8 +253,7 @@ Result<Void> DirectoryHeal::copy_xattrs(Call& call, const InodePtr& inode, Child
   for (int attempt = 0; attempt < retry_limits::directory_xattrs; ++attempt) {
     Setxattr set{.loc = Loc::of(inode), .dict = xattrs};
     set.xdata.set_int(dht_keys::sync_xattrs, static_cast<std::int64_t>(1));
-    for (const auto& answer : at_some<Setxattr>(others_than(mds), call, [&](Child) { return set; }))
-      if (!answer) return std::unexpected(answer.error());
+    TRY_VOID(check_all(at_some<Setxattr>(others_than(mds), call, [&](Child) { return set; })));
     TRY(xattrs, user_xattrs(call, inode, mds));
     Dict now = xattrs;
     // Times change with each name that is made.
@@ -281,9 +280,7 @@ Result<Void> DirectoryHeal::merge_xattrs(Call& call, const InodePtr& inode) {
   }
   if (together.empty()) return Void{};
   Setxattr set{.loc = Loc::of(inode), .dict = together};
-  for (const auto& answer : at_some<Setxattr>(all_, call, [&](Child) { return set; }))
-    if (!answer) return std::unexpected(answer.error());
-  return Void{};
+  return check_all(at_some<Setxattr>(all_, call, [&](Child) { return set; }));
 }
 
 /// Creates the missing copies after the one on `source`. The caller holds the namespace lock.
@@ -337,8 +334,8 @@ Result<Void> DirectoryHeal::make_copy(Call& call, const Loc& loc, Child child,
   // The xattrs go with the mkdir. If this process died now, a copy without them would look
   // complete.
   for (const auto& [key, value] : xattrs) make.xdata.set(key, value);
-  const Result<Mkdir::Reply> made = make_next_copy(cluster::as_owner(call, view.stat), make, child);
-  if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
+  TRY_VOID(
+      ignore_error(Errno::exist, make_next_copy(cluster::as_owner(call, view.stat), make, child)));
   Setattr attributes{.loc = Loc::of(inode),
                      .stbuf = view.stat,
                      .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
@@ -366,15 +363,7 @@ Result<std::vector<std::string>> DirectoryHeal::path_on(Call& call, Child child,
   constexpr KeyName path_key{"glusterfs.ancestry.path"};
   Getxattr ask{.loc = Loc::of(inode), .name_ = std::string(path_key.text)};
   TRY(const Getxattr::Reply reply, at(child, call, ask));
-  std::string_view path = reply.dict.get_text(path_key).value_or(std::string_view());
-  std::vector<std::string> steps;
-  while (!path.empty()) {
-    path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
-    const std::string_view step = path.substr(0, path.find('/'));
-    path.remove_prefix(step.size());
-    if (!step.empty()) steps.emplace_back(step);
-  }
-  return steps;
+  return nonempty_parts<std::string>(reply.dict.get_text(path_key).value_or(""), '/');
 }
 
 /// The name under which the subvolume has the directory, if it has it.
@@ -416,10 +405,7 @@ Result<Void> DirectoryHeal::heal_attributes(Call& call, const DirectoryView& vie
              .stbuf = view.stat,
              .valid = setattr_valid::uid | setattr_valid::gid | setattr_valid::mode};
   std::erase_if(copies, [&](Child child) { return !view.is_on(child); });
-  const Answers<Setattr> answers = at_some<Setattr>(copies, call, [&](Child) { return op; });
-  for (const auto& answer : answers)
-    if (!answer) return std::unexpected(answer.error());
-  return Void{};
+  return check_all(at_some<Setattr>(copies, call, [&](Child) { return op; }));
 }
 
 Result<Dict> DirectoryHeal::user_xattrs(Call& call, const InodePtr& inode, Child child) {
@@ -449,8 +435,7 @@ Result<Void> DirectoryHeal::leave_names_in_place(Call& call, const InodePtr& ino
       return entry.name != "." && entry.name != ".." && entry.name != root_names::trash;
     });
   });
-  for (const auto& answer : has_names)
-    if (!answer) return std::unexpected(answer.error());
+  TRY_VOID(check_all(has_names));
   if (std::ranges::none_of(has_names, [](const auto& answer) { return *answer; })) return Void{};
   for (const Child child : all_)
     if (!*has_names[child] && layout[child].presence == Presence::no_range)
@@ -505,9 +490,7 @@ Result<Void> DirectoryHeal::lock_and_heal_ranges(const Call& caller, const Inode
   const Answers<Setxattr> written = at_some<Setxattr>(writes, call, [&](Child child) {
     return directories_.range_write(inode, view.layout[child].range);
   });
-  for (const auto& answer : written)
-    if (!answer) return std::unexpected(answer.error());
-  return Void{};
+  return check_all(written);
 }
 
 Result<Mkdir::Reply> DirectoryHeal::make_next_copy(const Call& caller, Mkdir op, Child child) {

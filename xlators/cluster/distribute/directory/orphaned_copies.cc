@@ -86,8 +86,7 @@ Result<Void> DirectoryHeal::remove_spare_tree(Call& call, const Loc& top, Child 
   }
   for (const Loc& loc : std::views::reverse(tree)) {
     Rmdir op{.loc = loc};
-    const Result<Rmdir::Reply> removed = at(child, call, op);
-    if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+    TRY_VOID(unless_gone(at(child, call, op)));
   }
   log_.info(
       "{}: removed the orphaned copy on {}; a client that did not know this subvolume had removed "

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "core/fops.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/child.h"
 #include "xlators/cluster/distribute/layout/layout.h"
 
@@ -50,7 +51,5 @@ inline void merge_copy(Iatt& directory, const Iatt& copy) {
   directory.ctime = std::max(directory.ctime, copy.ctime);
   directory.nlink = std::max(directory.nlink, copy.nlink);
 }
-
-inline bool is_dot(std::string_view name) { return name == "." || name == ".."; }
 
 }  // namespace ashlar::distribute

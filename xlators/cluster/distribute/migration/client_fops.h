@@ -307,8 +307,7 @@ Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
   Call own = as_root(call);
   op.valid = setattr_valid::mode;
   op.stbuf.mode = S_IFREG | linkto_bits;
-  const Result<typename F::Reply> done = at(child, own, op);
-  if (!done && !is_absent(done.error().code)) return std::unexpected(done.error());
+  TRY_VOID(unless_gone(at(child, own, op)));
   return Void{};
 }
 

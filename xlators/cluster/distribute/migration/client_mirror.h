@@ -144,9 +144,7 @@ Result<Void> MigrationClient::mirror(Call& call, const F& op, const Extent& writ
     F again = op;
     if constexpr (FdFop<F>) again.fd = Fd::anonymous(inode, O_RDWR);
     if constexpr (requires { again.flags; }) again.flags = {};
-    const auto done = at(target, own, again);
-    if (!done && done.error() != Errno::nodata) return std::unexpected(done.error());
-    return Void{};
+    return ignore_error(Errno::nodata, at(target, own, again));
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
     TRY(const MigrationState there, steps_.read_state(call, inode, target));
     if (!there.is_complete_target()) return Void{};

@@ -79,8 +79,7 @@ Result<bool> Migrator::has_same_data(const Iatt& hidden, Child child, Child othe
     const auto blocks = parallel(std::vector{child, other}, [&](Child one) {
       return steps_.read_block(call, Fd::anonymous(inode, O_RDONLY), one, offset, block_bytes);
     });
-    for (const Result<Payload>& block : blocks)
-      if (!block) return std::unexpected(block.error());
+    TRY_VOID(check_all(blocks));
     if (blocks[0]->to_string() != blocks[1]->to_string()) return false;
   }
   return true;

@@ -70,8 +70,7 @@ Result<Void> MigrationSteps::copy_block(Call& call, const CopyEnds& ends, std::u
     if (written.error() != Errno::busy) return std::unexpected(written.error());
     Removexattr remove{.loc = Loc::of(ends.inode),
                        .name_ = std::string(linkto_writes::from_client.text)};
-    const Result<Removexattr::Reply> removed = at(ends.target, own, remove);
-    if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
+    TRY_VOID(ignore_error(Errno::nodata, at(ends.target, own, remove)));
   }
   return raise(
       Errno::busy,
@@ -140,9 +139,7 @@ Result<Void> MigrationSteps::drop_migration_xattrs(Call& call, const InodePtr& i
   for (const std::string& name :
        {std::string(linkto_writes::from_client.text), xattrs_.move, xattrs_.linkto})
     all.xdata.set_bytes(DictKey(name), "");
-  const Result<Removexattr::Reply> removed = at(child, own, all);
-  if (!removed && removed.error() != Errno::nodata) return std::unexpected(removed.error());
-  return Void{};
+  return ignore_error(Errno::nodata, at(child, own, all));
 }
 
 Result<Void> MigrationSteps::confirm_source(Call& call, const InodePtr& inode, Child source,

@@ -37,8 +37,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
       if (is_late) {
         // The file has migrated or its target was discarded, so the name is a linkto file's.
         // If the migrator has meanwhile rolled the source back, the next attempt finds the name.
-        const Result<Void> removed = linkto_.remove_linkto(call, op.to, cached, true);
-        if (!removed && removed.error() != Errno::busy) return std::unexpected(removed.error());
+        TRY_VOID(ignore_error(Errno::busy, linkto_.remove_linkto(call, op.to, cached, true)));
         TRY_VOID(lookup_.relocate(call, op.from.inode));
         continue;
       }
@@ -55,8 +54,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
       if (holder != cached) continue;
       // The file's subvolume lacks the new parent if it was full or down during the mkdir.
       Call root = as_root(call);
-      const Result<Void> healed = heal_.heal_path(root, op.to.parent);
-      if (!healed && !is_absent(healed.error().code)) return std::unexpected(healed.error());
+      TRY_VOID(unless_gone(heal_.heal_path(root, op.to.parent)));
     } else if (reply.error() == Errno::exist) {
       TRY(const Place place, lookup_.find(call, op.to, {}));
       // The file migrated onto the linkto file that an earlier attempt created.

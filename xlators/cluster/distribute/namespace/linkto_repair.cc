@@ -353,8 +353,7 @@ Result<Void> LinktoRepair::remove_linkto(Call& call, const Loc& loc, Child child
   op.xdata.set_int(unlink_keys::only_linkto, static_cast<std::int64_t>(1));
   if (!even_open) op.xdata.set_int(dht_keys::not_while_open, static_cast<std::int64_t>(1));
   op.xdata.set_text(keys::internal_fop, "yes");
-  Result<Unlink::Reply> removed = at(child, own, op);
-  if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(at(child, own, op)));
   return Void{};
 }
 

@@ -12,6 +12,7 @@
 
 #include "core/reached.h"
 #include "protocol/keys.h"
+#include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
@@ -269,11 +270,8 @@ Result<Lookup::Reply> NameLookup::fop(Call& call, Lookup& op) {
   if (!op.loc.is_named()) return discover(call, op);
   TRY(Place place, find(call, op.loc, op.xdata));
   if (!place.exists()) return raise(Errno::noent);
-  if (op.loc.inode && op.loc.gfid() != place.stat.gfid) {
-    Error changed(Errno::stale, name());
-    changed.xdata.set_int(dht_keys::gfid_changed, static_cast<std::int64_t>(1));
-    return std::unexpected(std::move(changed));
-  }
+  if (op.loc.inode && op.loc.gfid() != place.stat.gfid)
+    return cluster::group_keys::gfid_changed_error(name());
   if (!place.is_dir()) cache_location(place.stat, *place.cached);
   Lookup::Reply reply{
       .stat = place.stat, .postparent = place.postparent, .xdata = std::move(place.xdata)};

@@ -90,10 +90,8 @@ Result<Unlink::Reply> RemoveFops::unlink_at_hashed(Call& call, Unlink& op, Child
   }
   // GlusterFS's bricks ignore the condition, and remove a linkto file or one end of a migration.
   const Iatt* removed = reply->xdata.get_iatt(keys::iatt_in_xattr);
-  if (removed && phase_of(*removed) != Phase::normal) {
-    Result<Unlink::Reply> rest = unlink_locked(call, op);
-    if (!rest && !is_absent(rest.error().code)) return rest;
-  }
+  if (removed && phase_of(*removed) != Phase::normal)
+    TRY_VOID(unless_gone(unlink_locked(call, op)));
   if (!op.xdata.contains(keys::iatt_in_xattr)) reply->xdata.erase(keys::iatt_in_xattr);
   normalise(reply->preparent);
   normalise(reply->postparent);
@@ -376,9 +374,7 @@ Result<Void> RemoveFops::check_entries(
     })));
     return checked;
   });
-  for (const auto& outcome : outcomes)
-    if (!outcome) return std::unexpected(outcome.error());
-  return Void{};
+  return check_all(outcomes);
 }
 
 Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child child,

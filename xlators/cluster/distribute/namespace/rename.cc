@@ -459,8 +459,7 @@ Result<Void> RenameFops::drop_name(Call& call, const Loc& name, Child child) {
   Unlink op{.loc = name};
   salvage::exempt(op.xdata);
   op.xdata.set_text(keys::internal_fop, "yes");
-  const Result<Unlink::Reply> removed = at(child, root, op);
-  if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(at(child, root, op)));
   return Void{};
 }
 

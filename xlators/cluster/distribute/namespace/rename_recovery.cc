@@ -311,8 +311,7 @@ Result<Void> RenameRecovery::rename_back(const Call& caller, const RenameRecord&
   Call call = as_root(caller);
   Rename back{.from = loc_of(record.to), .to = loc_of(record.from)};
   back.from.inode = inodes().intern(record.gfid, S_IFDIR);
-  for (const auto& answer : at_some<Rename>(moved, call, [&](Child) { return back; }))
-    if (!answer) return std::unexpected(answer.error());
+  TRY_VOID(check_all(at_some<Rename>(moved, call, [&](Child) { return back; })));
   if (!victim) return Void{};
   const auto restore = [&](Child child) {
     Call own = call;
@@ -348,8 +347,7 @@ Result<Void> RenameRecovery::release_victim(Call& call, const RenameRecord& reco
 Result<Void> RenameRecovery::remove_name(Call& call, const RenameRecord::Name& name, Child child) {
   Unlink op{.loc = loc_of(name)};
   op.xdata.set_text(keys::internal_fop, "yes");
-  const Result<Unlink::Reply> removed = at(child, call, op);
-  if (!removed && !is_absent(removed.error().code)) return std::unexpected(removed.error());
+  TRY_VOID(unless_gone(at(child, call, op)));
   return Void{};
 }
 

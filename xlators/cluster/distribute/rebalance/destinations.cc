@@ -1,10 +1,6 @@
 // Applies the directories and rules of storage classes to the entries of a crawl.
 #include "xlators/cluster/distribute/rebalance/destinations.h"
 
-#include <endian.h>
-
-#include <cstring>
-
 #include "protocol/names/reserved_names.h"
 #include "protocol/quota_charge.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -16,11 +12,9 @@ namespace {
 
 /// The size that applications see. A sharded file has it at the start of an xattr.
 std::uint64_t whole_size_of(const DirEntry& entry) {
-  std::uint64_t size = 0;
   const auto sizes = entry.dict.get_bytes(quota::shard_size_xattr);
-  if (!sizes || sizes->size() < sizeof size) return entry.stat.size;
-  std::memcpy(&size, sizes->data(), sizeof size);
-  return be64toh(size);
+  if (!sizes || sizes->size() < sizeof(std::uint64_t)) return entry.stat.size;
+  return from_big_endian(*sizes);
 }
 
 }  // namespace

@@ -166,8 +166,7 @@ Result<bool> Rebalance::lock_and_fix_layout(const InodePtr& inode, const ClassSe
   const Layout& fresh = planned->fresh;
   const Answers<Setxattr> written = at_some<Setxattr>(
       all_, call, [&](Child child) { return directories_.range_write(inode, fresh[child].range); });
-  for (const auto& answer : written)
-    if (!answer) return std::unexpected(answer.error());
+  TRY_VOID(check_all(written));
   return true;
 }
 

@@ -104,8 +104,7 @@ Result<Void> Rebalance::prepare() {
   } else if (task_hash_ != 0) {
     Setxattr hash{.loc = Loc::of(root)};
     hash.dict.set_text(DictKey(xattrs_.commit), std::to_string(task_hash_));
-    for (const auto& answer : at_all(call, hash))
-      if (!answer) return std::unexpected(answer.error());
+    TRY_VOID(check_all(at_all(call, hash)));
   }
   if (!resumes) TRY_VOID(begin_checkpoints());
   TRY_VOID(await_late_clients());

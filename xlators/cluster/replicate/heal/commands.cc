@@ -23,15 +23,13 @@ std::optional<Result<DictReply>> Replicate::answer_heal_question(Call& call, con
                                                                  const Dict& xdata) {
   DictReply reply;
   if (wanted == heal_names::info) {
-    Result<std::string> state = healer_.describe_state(call, inode);
-    if (!state) return std::unexpected(state.error());
-    reply.dict.set_text(DictKey(heal_names::state), *std::move(state));
+    TRY(std::string state, healer_.describe_state(call, inode));
+    reply.dict.set_text(DictKey(heal_names::state), std::move(state));
     return reply;
   }
   if (wanted == status) {
-    Result<std::string> text = split_brain_status(call, inode);
-    if (!text) return std::unexpected(text.error());
-    reply.dict.set_text(DictKey(wanted), *std::move(text));
+    TRY(std::string text, split_brain_status(call, inode));
+    reply.dict.set_text(DictKey(wanted), std::move(text));
     return reply;
   }
   if (wanted == heal_names::split_brain) {
@@ -119,9 +117,8 @@ std::optional<Result<XdataReply>> Replicate::obey_heal_command(Call& call, const
     const HealRequest request{.op = HealOp::source_brick, .child = group_.find(*child)};
     if (!request.child)
       return raise(Errno::inval, fmt::format("{} is not a brick of {}", *child, name()));
-    const Result<Healed> healed = healer_.heal(call, inode, request);
-    if (!healed) return std::unexpected(healed.error());
-    if (*healed > Healed::healed) return raise(Errno::io);
+    TRY(const Healed healed, healer_.heal(call, inode, request));
+    if (healed > Healed::healed) return raise(Errno::io);
     return XdataReply{};
   }
   return std::nullopt;

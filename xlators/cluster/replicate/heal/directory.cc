@@ -128,10 +128,8 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
                            std::size_t child, Healed& outcome) {
   InodePtr listed = directory;
   if (!plan.is_full) {
-    Result<InodePtr> changed = changed_names(call, directory, child);
-    if (!changed) return std::unexpected(changed.error());
-    if (!*changed) return Void{};
-    listed = *changed;
+    TRY(listed, changed_names(call, directory, child));
+    if (!listed) return Void{};
   }
   TRY(std::vector<std::string> names, names_on(group_, call, listed, child));
   std::erase_if(names, [&](const std::string& entry) {

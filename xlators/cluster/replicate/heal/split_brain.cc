@@ -7,13 +7,7 @@ namespace {
 /// The replicas with the largest `value`.
 template <class Value>
 ChildSet largest(const ReplicaStates& seen, ChildSet replicas, Value value) {
-  ChildSet best;
-  for (const std::size_t child : replicas) {
-    if (!best.empty() && value(seen[child]->stat) > value(seen[best.front()]->stat)) best = {};
-    if (best.empty() || value(seen[child]->stat) == value(seen[best.front()]->stat))
-      best.add(child);
-  }
-  return best;
+  return with_highest(replicas, [&](std::size_t child) { return value(seen[child]->stat); });
 }
 
 /// The first of `replicas` with which more than half of the set agrees, counting only `voters`.

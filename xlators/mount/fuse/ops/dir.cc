@@ -1,6 +1,7 @@
 // Operations on open directories: opendir, readdir, readdirplus, fsyncdir, releasedir.
 #include <fcntl.h>
 
+#include "protocol/names/reserved_names.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -19,8 +20,6 @@ Result<Void> opendir(Request& request, fuse_ino_t id, fuse_file_info* info) {
   request.opened(*info);
   return Void{};
 }
-
-bool is_dot(std::string_view name) { return name == "." || name == ".."; }
 
 std::uint64_t ino_of(const DirEntry& entry) {
   return entry.d_ino != 0 ? entry.d_ino : entry.stat.ino;

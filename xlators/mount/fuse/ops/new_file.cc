@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/manual.h"
+#include "protocol/encoding/big_endian.h"
 #include "protocol/keys.h"
 
 namespace ashlar::fuse {
@@ -31,11 +32,7 @@ struct NewFileReader {
     rest.remove_prefix(taken.size());
     return taken;
   }
-  std::uint32_t number() {
-    std::uint32_t value = 0;
-    for (const char byte : take(4)) value = value << 8 | static_cast<std::uint8_t>(byte);
-    return value;
-  }
+  std::uint32_t number() { return static_cast<std::uint32_t>(from_big_endian(take(4))); }
   std::string text() {
     std::string value(take(rest.find('\0')));
     take(1);

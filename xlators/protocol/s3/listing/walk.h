@@ -19,8 +19,6 @@ struct ListItem {
   std::uint32_t uid = 0;
   std::string version_id = {};  ///< Of a file, if the bucket has versions.
   bool has_history = false;     ///< Only list_keys() sets it.
-
-  bool is_common_prefix() const { return !object && !has_history; }
 };
 
 struct ListPage {

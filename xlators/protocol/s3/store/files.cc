@@ -168,10 +168,8 @@ Result<Void> Files::replace_xattr(const InodePtr& inode, KeyName name, std::stri
     xattrs.set_bytes(name, std::move(value));
     return set_xattrs(inode, xattrs);
   }
-  const Result<XdataReply> reply =
-      send(Removexattr{.loc = Loc::of(inode), .name_ = std::string(name.text)});
-  if (!reply && reply.error() != Errno::nodata) return std::unexpected(reply.error());
-  return Void{};
+  return ignore_error(Errno::nodata,
+                      send(Removexattr{.loc = Loc::of(inode), .name_ = std::string(name.text)}));
 }
 
 Result<Void> Files::read_directory(const InodePtr& directory, const ReadOptions& options,

@@ -4,10 +4,10 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
 #include "core/name_text.h"
+#include "core/text_parts.h"
 #include "core/units_text.h"
 
 namespace ashlar::s3 {
@@ -101,8 +101,7 @@ std::optional<std::string> from_hex(std::string_view text) {
 
 std::optional<std::uint64_t> parse_number(std::string_view text, int base) {
   std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (error != std::errc{} || end != text.data() + text.size() ||
+  if (!parse_whole(text, value, base) ||
       value > std::uint64_t{std::numeric_limits<std::int64_t>::max()})
     return {};
   return value;

@@ -29,9 +29,8 @@ Result<Void> ensure_old_directory(const Bucket& bucket) {
   TRY(const Node parent, ensure_settings_directory(bucket));
   TRY(const std::optional<Node> existing, own.find(parent.inode, old_directory_name));
   if (existing) return Void{};
-  const Result<Node> made = own.privileged().make_directory(parent.inode, old_directory_name, 0700);
-  if (!made && made.error() != Errno::exist) return std::unexpected(made.error());
-  return Void{};
+  return ignore_error(Errno::exist,
+                      own.privileged().make_directory(parent.inode, old_directory_name, 0700));
 }
 
 Version version_of(const Node& file) {

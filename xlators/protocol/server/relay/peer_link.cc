@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <ranges>
 #include <utility>
 
+#include "core/text_parts.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/streams/relay.h"
 #include "rpc/tls/secure_access.h"
@@ -28,13 +28,10 @@ Error with_refusal_as_nosys(Error error, const Connection& connection) {
 
 Result<PeerBricks> parse_peer_bricks(std::string_view text) {
   PeerBricks peers;
-  for (const auto item : std::views::split(text, ',')) {
-    const std::string_view entry(item.begin(), item.end());
+  for (const std::string_view entry : split_at(text, ',')) {
     const std::size_t equals = entry.find('='), colon = entry.find(":/");
-    const std::string_view digits = entry.substr(0, equals);
     std::size_t position = 0;
-    const auto [end, error] = std::from_chars(digits.begin(), digits.end(), position);
-    if (error != std::errc() || end != digits.end() || position >= relay::positions_max ||
+    if (!parse_whole(entry.substr(0, equals), position) || position >= relay::positions_max ||
         colon == std::string_view::npos || colon <= equals + 1 || peers.contains(position))
       return fail(Errno::inval, "server",
                   fmt::format("option ashlar.relay-peers has the entry \"{}\": write "

@@ -87,9 +87,7 @@ Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference) {
   if (difference < 0 && count <= static_cast<std::uint32_t>(-difference))
     return node.remove_xattr(key.c_str());
   count += static_cast<std::uint32_t>(difference);
-  const char disk[4] = {static_cast<char>(count >> 24), static_cast<char>(count >> 16),
-                        static_cast<char>(count >> 8), static_cast<char>(count)};
-  return node.set_xattr(key.c_str(), {disk, sizeof disk}, 0);
+  return node.set_xattr(key.c_str(), to_big_endian(count, 4), 0);
 }
 
 Errno recount_pgfid(const Brick& brick, const Node& node, const Gfid& parent,

@@ -19,6 +19,7 @@
 #include "core/iatt.h"
 #include "core/log.h"
 #include "core/result.h"
+#include "protocol/fops/gone.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/storage/posix/backend/change_counter.h"
 #include "xlators/storage/posix/backend/file_system.h"
@@ -51,6 +52,11 @@ inline constexpr const char* protect_writes = "trusted.glusterfs.protect.writes"
 inline constexpr const char* acl_access = "system.posix_acl_access";
 inline constexpr const char* acl_default = "system.posix_acl_default";
 }  // namespace names
+
+/// Turns the outcome of a system call into a Result, whose error has no origin.
+inline Result<Void> as_result(Errno code) {
+  return code == Errno::ok ? Result<Void>() : fail(code);
+}
 
 /// The disk, the file system or the process has failed or is out of resources. Such an error says
 /// nothing about the object, so it must never be taken for "absent".

@@ -6,11 +6,6 @@
 #include <algorithm>
 
 namespace ashlar::posix {
-namespace {
-
-Result<Void> copy_step(Errno code) { return code == Errno::ok ? Result<Void>() : fail(code); }
-
-}  // namespace
 
 Result<std::uint64_t> copy_data(CopiedContents& file, std::uint64_t begin, std::uint64_t end) {
   const int source = file.source.get();
@@ -48,8 +43,8 @@ Result<XattrList> read_named_xattrs(const Node& node, std::vector<std::string> a
 
 /// In this order, because chown clears set-ID bits and file capabilities.
 Result<Void> apply_attributes(const Node& node, const struct stat& st, const XattrList& xattrs) {
-  TRY_VOID(copy_step(node.chown(st.st_uid, st.st_gid)));
-  if (!S_ISLNK(st.st_mode)) TRY_VOID(copy_step(node.chmod(st.st_mode & 07777)));
+  TRY_VOID(as_result(node.chown(st.st_uid, st.st_gid)));
+  if (!S_ISLNK(st.st_mode)) TRY_VOID(as_result(node.chmod(st.st_mode & 07777)));
   for (const auto& [name, value] : xattrs) {
     const Errno set = node.set_xattr(name.c_str(), value, 0);
     const bool is_optional = name.starts_with(names::gfid2path) || name.starts_with(names::pgfid);
@@ -57,7 +52,7 @@ Result<Void> apply_attributes(const Node& node, const struct stat& st, const Xat
       return fail(set, {}, "cannot set " + name);
   }
   const timespec times[2] = {st.st_atim, st.st_mtim};
-  return copy_step(node.set_times(times));
+  return as_result(node.set_times(times));
 }
 
 }  // namespace ashlar::posix

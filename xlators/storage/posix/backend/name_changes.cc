@@ -42,8 +42,6 @@ static_assert(sizeof(NameSlot) == 868, "the slot has no padding");
 /// A slot lies within one page, so a process cannot die after writing only a part of it.
 constexpr std::size_t name_slot_bytes = 1024;
 
-Result<Void> as_result(Errno code) { return code == Errno::ok ? Result<Void>() : fail(code); }
-
 /// No client has seen an object without a gfid. One with content is not that of a creation.
 Result<Void> remove_unfinished(const Node& node, const struct stat& st) {
   const bool is_dir = S_ISDIR(st.st_mode);

@@ -115,8 +115,7 @@ Errno Checksums::remove_all() {
     const std::lock_guard lock(mutex_);
     for (auto file = files_.begin(); file != files_.end();) evict_locked(file++, evicted);
   }
-  const Errno removed = remove_tree(brick_.private_dir(), directory, true, {});
-  return removed == Errno::noent ? Errno::ok : removed;
+  return ignore_error(Errno::noent, remove_tree(brick_.private_dir(), directory, true, {}));
 }
 
 std::string Checksums::path_of(const Gfid& gfid) {

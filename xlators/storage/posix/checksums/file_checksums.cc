@@ -52,8 +52,7 @@ Errno zero_sums(int fd, bitrot::Blocks blocks) {
 }
 
 Errno remove_if_present(const Node& node, const char* name) {
-  const Errno removed = node.remove_xattr(name);
-  return removed == Errno::nodata ? Errno::ok : removed;
+  return ignore_error(Errno::nodata, node.remove_xattr(name));
 }
 
 /// GlusterFS also lists its bad files in a directory.
@@ -227,10 +226,8 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
   }
   if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
   // GlusterFS would take the file for corrupt if it served the brick again.
-  if (may_be_signed_ && st.st_size > 0) {
-    const Errno removed = remove_if_present(node, signature_xattr);
-    if (removed != Errno::ok) return fail(removed);
-  }
+  if (may_be_signed_ && st.st_size > 0)
+    TRY_VOID(as_result(remove_if_present(node, signature_xattr)));
   may_be_signed_ = false;
   if (st.st_size == 0 && is_alone) {
     restart(true);

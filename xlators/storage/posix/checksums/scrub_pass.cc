@@ -175,8 +175,7 @@ Result<bool> ScrubPass::scrub_part(const Gfid& gfid, ScrubProgress& progress,
   const Descriptor opened = open_for_scrub(handle);
   if (!opened || ::fstat(opened.get(), &st) != 0) return fail(last_errno());
   const Node node = Node::of_fd(opened.get());
-  if (const Errno checked = checksums_.check_length(gfid, node, st); checked != Errno::ok)
-    return fail(checked);
+  TRY_VOID(as_result(checksums_.check_length(gfid, node, st)));
   const std::shared_ptr<FileChecksums> file = checksums_.of(gfid, st.st_ino);
   TRY(const std::uint64_t covered, file->covered(node));
   // The brick removes a handle before the last name. A nameless file without checksums is a

@@ -52,8 +52,7 @@ Result<std::uint64_t> copy_through_memory(const DataFile& from, const DataFile& 
     const ssize_t got = from.read(part, op.off_in + done);
     if (got < 0) return fail(static_cast<Errno>(-got));
     if (got == 0) break;
-    const Errno put = to.write_all(part.first(static_cast<std::size_t>(got)), op.off_out + done);
-    if (put != Errno::ok) return fail(put);
+    TRY_VOID(as_result(to.write_all(part.first(static_cast<std::size_t>(got)), op.off_out + done)));
     done += static_cast<std::uint64_t>(got);
   }
   return done;

@@ -141,8 +141,7 @@ void record_partial_growth(FileChecksums& file, const Node& node, std::uint64_t 
 Result<std::shared_ptr<FileChecksums>> DataFile::checksums() const {
   struct stat st{};
   st.st_ino = ino_;
-  if (const Errno found = ino_ == 0 ? node_.stat(st) : Errno::ok; found != Errno::ok)
-    return fail(found);
+  TRY_VOID(as_result(ino_ == 0 ? node_.stat(st) : Errno::ok));
   return brick_.checksums().of(gfid_, st.st_ino);
 }
 

@@ -10,8 +10,7 @@ namespace ashlar::posix {
 namespace {
 
 Errno flush_times_of(const Target& target, bool* has_written = nullptr) {
-  const Errno flushed = target.object().times.flush(target.node(), has_written);
-  return flushed == Errno::noent ? Errno::ok : flushed;
+  return ignore_error(Errno::noent, target.object().times.flush(target.node(), has_written));
 }
 
 /// The gfid, the handle and the xattrs of the cluster translators are needed to retrieve the data,

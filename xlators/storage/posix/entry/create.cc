@@ -207,10 +207,7 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
                                ownership_below(parent.before(), call), made.object));
     TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     undo.keep();
-    reply.stat = attributes_of(st, gfid);
-    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
-    TRY(reply.postparent, parent.parent_after(call));
-    return Void{};
+    return report_creation(call, creation, node, st, made.object, parent, reply);
   });
   if (!outcome) {
     if (outcome.error().code == Errno::exist && !(flags & O_EXCL) && !file)
@@ -280,10 +277,7 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
     TRY_VOID(brick_->link_directory_handle(gfid, parent.gfid(), op.loc.name));
     undo.keep();
     if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
-    reply.stat = attributes_of(st, gfid);
-    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
-    TRY(reply.postparent, parent.parent_after(call));
-    return Void{};
+    return report_creation(call, creation, node, st, made.object, parent, reply);
   };
   TRY_VOID(offload_brief(work));
   made.made(st);
@@ -323,10 +317,7 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
     const Node node = Node::of_name(parent.fd(), op.loc.name);
     TRY_VOID(link_new_handle(creation, node, parent.fd(), made.object, st));
     undo.keep();
-    reply.stat = attributes_of(st, gfid);
-    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
-    TRY(reply.postparent, parent.parent_after(call));
-    return Void{};
+    return report_creation(call, creation, node, st, made.object, parent, reply);
   };
   TRY_VOID(offload_brief(work));
   made.made(st);

@@ -78,6 +78,17 @@ Result<Void> create_special(const Creation& creation, int dirfd, const SpecialFi
 /// cost  2 syscalls; 3 for an object without mdata
 Result<Void> link_new_handle(const Creation& creation, const Node& node, int dirfd, Object& object,
                              struct stat& st);
+/// Adds the attributes of the new object, which are `st`, to `reply`. Then advances the parent's
+/// times, and adds its attributes.
+template <class Reply>
+Result<Void> report_creation(const Call& call, const Creation& creation, const Node& node,
+                             const struct stat& st, Object& object, const Target& parent,
+                             Reply& reply) {
+  reply.stat = attributes_of(st, creation.gfid);
+  if (creation.settings.options.ctime) object.times.show_in(node, reply.stat);
+  TRY(reply.postparent, parent.parent_after(call));
+  return Void{};
+}
 /// Verifies that the parent's xattr has the value that the request expects, by
 /// glusterfs.preop.parent.key or create_keys::parent_xattr.
 /// errors  io with glusterfs.preop.check.failed

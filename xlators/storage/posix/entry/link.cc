@@ -128,10 +128,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
       if (node.stat(st) != Errno::ok) return fail(last_errno(), name());
     }
     undo.keep();
-    reply.stat = attributes_of(st, gfid);
-    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
-    TRY(reply.postparent, parent.parent_after(call));
-    return Void{};
+    return report_creation(call, creation, node, st, made.object, parent, reply);
   };
   TRY_VOID(offload_brief(work));
   made.made(st);

@@ -84,8 +84,7 @@ Result<Void> heal_file_handle(const NamedLookup& lookup, int dirfd, Found& found
     outcome = node.stat(st);  // the new link has changed the link count and the ctime
     if (outcome == Errno::ok && st.st_ino == found.st.st_ino) found.st = st;
   }
-  if (outcome != Errno::ok) return fail(outcome);
-  return Void{};
+  return as_result(outcome);
 }
 
 /// Heal has recreated a file under another name, because a crash had left it without a handle. The
@@ -195,8 +194,7 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
     const Errno removed = is_protected ? node.remove_xattr(names::protect_writes) : Errno::ok;
     if (is_storage_error(removed)) return fail(removed);
   }
-  const Errno checked = lookup.brick.checksums().check_length(found.gfid, node, found.st);
-  if (checked != Errno::ok) return fail(checked);
+  TRY_VOID(as_result(lookup.brick.checksums().check_length(found.gfid, node, found.st)));
   TRY(found.xattrs, answer({lookup.brick, lookup.settings, lookup.op.xdata}, node, found.st,
                            found.gfid, found.mdata));
   return Void{};

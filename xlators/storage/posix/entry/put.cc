@@ -198,10 +198,7 @@ Result<Put::Reply> Posix::put_atomically(Call& call, Put& op) {
     undo.keep();
     // The links have changed the backend's ctime, which clients see if the file has no mdata.
     if (made.object.times.value() || node.stat(st) != Errno::ok) st.st_nlink = 2;
-    reply.stat = attributes_of(st, gfid);
-    if (settings.options.ctime) made.object.times.show_in(node, reply.stat);
-    TRY(reply.postparent, parent.parent_after(call));
-    return Void{};
+    return report_creation(call, creation, node, st, made.object, parent, reply);
   };
   TRY_VOID(op.data.size() > brief_bytes_max ? offload(work, call.priority) : offload_brief(work));
   made.made(st);

@@ -41,8 +41,7 @@ Result<Void> create_special(const Creation& creation, int dirfd, const SpecialFi
   const UndoName remove_temporary(staging, temporary, 0, creation.log);
   // initialize_object() leaves root's objects alone, but this directory may pass on its group.
   if (file.owner.uid == 0 && file.owner.gid == 0)
-    if (const Errno owned = Node::of_name(staging, temporary).chown(0, 0); owned != Errno::ok)
-      return fail(owned);
+    TRY_VOID(as_result(Node::of_name(staging, temporary).chown(0, 0)));
   if (::linkat(staging, temporary.c_str(), dirfd, name.c_str(), 0) != 0) return fail(last_errno());
   return Void{};
 }

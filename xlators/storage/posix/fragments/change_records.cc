@@ -48,8 +48,7 @@ Errno ChangeRecords::open(int private_dir) {
   if (!names) return names.error().code;
   for (const std::string& name : *names)
     if (const auto gfid = Gfid::parse(name)) files_.insert(*gfid);
-  const Errno loaded = load_slots(false);
-  return loaded == Errno::noent ? Errno::ok : loaded;
+  return ignore_error(Errno::noent, load_slots(false));
 }
 
 Errno ChangeRecords::load_slots(bool may_create) {

@@ -21,18 +21,13 @@ constexpr std::array sync_requests = {disperse_keys::mark_synced, disperse_keys:
                                       disperse_keys::mark_unreadable, disperse_keys::mark_readable,
                                       disperse_keys::roll_back};
 
-Result<Void> checked(Errno code) {
-  if (code != Errno::ok) return fail(code);
-  return Void{};
-}
-
 Result<Void> store_mark(const Node& file, const SyncMark& mark) {
-  return checked(file.set_xattr(sync_mark_xattr, mark.encode(), 0));
+  return as_result(file.set_xattr(sync_mark_xattr, mark.encode(), 0));
 }
 
 Result<Void> store_mark_durably(const Node& file, const SyncMark& mark, const SyncFile& sync) {
   TRY_VOID(store_mark(file, mark));
-  return checked(sync());
+  return as_result(sync());
 }
 
 bool is_out_of_space(const Result<Void>& outcome) {
@@ -71,7 +66,7 @@ Result<Void> store_stamped_mark(const Brick& brick, const Gfid& gfid, const Node
   reached("brick: the stamp of a fragment is committed before a write in a new epoch");
   const Errno committed = brick.commit_metadata();
   if (committed != Errno::ok) TRY_VOID(store_mark(file, old));  // so that the next write commits
-  return checked(committed);
+  return as_result(committed);
 }
 
 /// Call this when the data is durable.
@@ -100,7 +95,7 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
                                 SyncMark mark, const SyncPoint& target, std::uint64_t version,
                                 const SyncFile& sync) {
   struct stat st;
-  TRY_VOID(checked(file.stat(st)));
+  TRY_VOID(as_result(file.stat(st)));
   if (static_cast<std::uint64_t>(st.st_size) < target.length)
     return fail(Errno::io, {}, "the fragment is shorter than at its last sync");
   mark.base = target;
@@ -109,10 +104,10 @@ Result<Void> roll_fragment_back(const Brick& brick, const Gfid& gfid, const Node
   TRY_VOID(store_mark_durably(file, mark, sync));
   remove_change_record(brick, gfid);
   const DataFile data(brick, gfid, file, st.st_ino);
-  TRY_VOID(checked(data.truncate(target.length)));
+  TRY_VOID(as_result(data.truncate(target.length)));
   TRY_VOID(brick.undo_logs().restore(gfid, data, target));
   TRY_VOID(set_data_version(file, version, target.size));
-  TRY_VOID(checked(sync()));
+  TRY_VOID(as_result(sync()));
   mark.synced = SyncPoint{.version = version, .size = target.size, .length = target.length};
   mark.has_failed = false;
   mark.is_rolled_back = true;
@@ -228,7 +223,7 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(gfid));
     if (logged == synced) brick.undo_logs().remove(gfid);  // every write was rolled back
     TRY_VOID(store_synced_mark(file, old, *synced, left_behind_in(xdata)));
-    return checked(sync());
+    return as_result(sync());
   }
   if (xdata.get_bytes(disperse_keys::mark_synced) == "") {
     // Without a base, the mark is all that would vouch for the fragment after a power loss.
@@ -271,7 +266,7 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
 Result<Void> forget_sync_mark(const Brick& brick, const Gfid& gfid, const Node& file) {
   brick.undo_logs().remove(gfid);
   const Errno removed = file.remove_xattr(sync_mark_xattr);
-  return checked(removed == Errno::nodata ? Errno::ok : removed);
+  return as_result(removed == Errno::nodata ? Errno::ok : removed);
 }
 
 Result<Void> drop_obsolete_undo_log(const Brick& brick, const Gfid& gfid, const Node& file) {

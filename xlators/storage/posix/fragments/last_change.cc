@@ -212,8 +212,7 @@ Result<Void> set_data_version(const Node& file, std::uint64_t version, std::uint
   std::ranges::copy(to_big_endian(version), counters.begin());
   Errno outcome = file.set_xattr(size_xattr, to_big_endian(size), 0);
   if (outcome == Errno::ok) outcome = file.set_xattr(version_xattr, text_of(counters), 0);
-  if (outcome != Errno::ok) return fail(outcome);
-  return Void{};
+  return as_result(outcome);
 }
 
 void record_version_change(const Brick& brick, const Gfid& gfid, const Node& node,

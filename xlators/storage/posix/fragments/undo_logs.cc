@@ -256,8 +256,7 @@ Result<Descriptor> UndoLogs::open_log(const Gfid& gfid, int flags) const {
 /// Replaces the file, so that no slot has a copy of it.
 Result<Descriptor> UndoLogs::create_log(const Gfid& gfid) const {
   if (::mkdirat(private_dir_, undo_directory, 0700) == 0)
-    if (const Errno synced = sync_directory(".", private_dir_); synced != Errno::ok)
-      return fail(synced);
+    TRY_VOID(as_result(sync_directory(".", private_dir_)));
   if (::unlinkat(private_dir_, undo_path(gfid).c_str(), 0) != 0 && errno != ENOENT)
     return fail(last_errno());
   return open_log(gfid, O_CREAT);
@@ -267,9 +266,7 @@ Result<Descriptor> UndoLogs::create_log(const Gfid& gfid) const {
 Result<Void> UndoLogs::sync_log(int log, Index& index) {
   TRY_VOID(put_all(log, index.unsynced, 0));
   if (::fdatasync(log) != 0) return fail(last_errno());
-  if (!index.has_durable_name)
-    if (const Errno synced = sync_directory(undo_directory, private_dir_); synced != Errno::ok)
-      return fail(synced);
+  if (!index.has_durable_name) TRY_VOID(as_result(sync_directory(undo_directory, private_dir_)));
   index.has_durable_name = true;
   index.unsynced = {};
   index.slot.reset();
@@ -348,10 +345,8 @@ Result<Void> UndoLogs::restore(const Gfid& gfid, const DataFile& file, const Syn
     TRY_VOID(sync_log(log.get(), *index));
   }
   const auto put = [&](const UndoRecord& record, std::span<const std::byte> saved) -> Result<Void> {
-    const Errno outcome = record.is_hole != 0 ? put_zeros(file, record.offset, record.bytes)
-                                              : file.write_all(saved, record.offset);
-    if (outcome != Errno::ok) return fail(outcome);
-    return Void{};
+    return as_result(record.is_hole != 0 ? put_zeros(file, record.offset, record.bytes)
+                                         : file.write_all(saved, record.offset));
   };
   TRY(const std::uint64_t end, for_each_record(private_dir_, gfid, put));
   if (end < index->file_bytes) return fail(Errno::io, {}, "the undo log is damaged");

@@ -38,9 +38,7 @@ Result<std::optional<std::uint64_t>> read_undo_serial(int fd) {
 }
 
 Result<Void> write_undo_serial(int fd, std::uint64_t serial) {
-  const Errno set = Node::of_fd(fd).set_xattr(undo_serial_xattr, to_big_endian(serial), 0);
-  if (set != Errno::ok) return fail(set);
-  return Void{};
+  return as_result(Node::of_fd(fd).set_xattr(undo_serial_xattr, to_big_endian(serial), 0));
 }
 
 /// Writes whole pages, which the kernel need not read first.
@@ -87,9 +85,7 @@ Result<Void> UndoSlots::open(const Brick& brick,
   }
   if (serial_ == journaled.value_or(0)) return Void{};
   TRY_VOID(write_undo_serial(brick.unlink_dir(), serial_));
-  if (const Errno committed = brick.commit_metadata(); committed != Errno::ok)
-    return fail(committed);
-  return Void{};
+  return as_result(brick.commit_metadata());
 }
 
 /// Frees the retired slots, and adds new ones. The caller holds `taking_`.
@@ -105,8 +101,7 @@ Result<Void> UndoSlots::refill(int file) {
   lock.unlock();
   if (covered == 0) return fail(Errno::busy);
   TRY_VOID(write_undo_serial(brick_->unlink_dir(), serial_));
-  if (const Errno committed = brick_->commit_metadata(); committed != Errno::ok)
-    return fail(committed);
+  TRY_VOID(as_result(brick_->commit_metadata()));
   lock.lock();
   free_.assign(retired_.rend() - covered, retired_.rend());
   retired_.erase(retired_.begin(), retired_.begin() + covered);

@@ -2,10 +2,10 @@
 #include "xlators/storage/posix/metadata/acl_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "core/acl.h"
+#include "core/text_parts.h"
 
 namespace ashlar::posix {
 namespace {
@@ -59,14 +59,8 @@ Result<std::uint16_t> parse_permissions(std::string_view text, std::string_view 
 
 Result<Acl::Entry> parse_entry(std::string_view text) {
   const std::string_view whole = text;
-  auto next_field = [&text]() {
-    const std::size_t end = std::min(text.find(':'), text.size());
-    const std::string_view field = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    return field;
-  };
-  const std::string_view tag = next_field();
-  std::string_view id = next_field();
+  const std::string_view tag = take_until(text, ':');
+  std::string_view id = take_until(text, ':');
   // "other:r--" and "mask:r--" may leave the empty id out.
   std::string_view perm = text;
   if (perm.empty() && (tag.starts_with('o') || tag.starts_with('m'))) std::swap(id, perm);
@@ -81,10 +75,7 @@ Result<Acl::Entry> parse_entry(std::string_view text) {
     entry.tag = Acl::other;
   else
     return bad_entry(whole);
-  if (!id.empty()) {
-    const auto [end, error] = std::from_chars(id.data(), id.data() + id.size(), entry.id);
-    if (error != std::errc{} || end != id.data() + id.size()) return bad_entry(whole);
-  }
+  if (!id.empty() && !parse_whole(id, entry.id)) return bad_entry(whole);
   TRY(entry.perm, parse_permissions(perm, whole));
   return entry;
 }

@@ -108,9 +108,8 @@ Result<Dict> read_one(const XattrQuery& query) {
     return dict;
   }
   const std::string name(query.name);
-  Result<std::string> value = read_stored(query.target, name);
-  if (!value) return std::unexpected(value.error());
-  dict.set_bytes(DictKey(name), *std::move(value));
+  TRY(std::string value, read_stored(query.target, name));
+  dict.set_bytes(DictKey(name), std::move(value));
   return dict;
 }
 

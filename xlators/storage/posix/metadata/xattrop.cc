@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/encoding/big_endian.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/data/migration_ends.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
@@ -23,14 +24,10 @@ std::size_t element_bytes(XattropFlags type) {
   return type == XattropFlags::add64 || type == XattropFlags::add64_with_default ? 8 : 4;
 }
 
-bool is_zero(std::string_view bytes) {
-  return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
-
 bool changes_counters(const Dict& operands) {
   return std::ranges::any_of(operands, [](const Dict::Entry& entry) {
     const auto* operand = std::get_if<DictBytes>(&entry.second);
-    return operand && !is_zero(operand->bytes);
+    return operand && !has_only_zeros(operand->bytes);
   });
 }
 
@@ -43,18 +40,16 @@ Result<Void> apply_one(const Node& node, XattropFlags type, const DictKey& key,
   const ssize_t got = node.get_xattr(name.c_str(), current.data(), bytes);
   if (got < 0 && got != -ENODATA) return fail(static_cast<Errno>(-got));
   if (got >= 0 && bytes == 0) return fail(Errno::inval);
-  if (got < 0 && (type == XattropFlags::get_and_set || !is_zero(operand)))
+  if (got < 0 && (type == XattropFlags::get_and_set || !has_only_zeros(operand)))
     if (const Errno room = check_xattr_name_room(node, name); room != Errno::ok) return fail(room);
   if (type == XattropFlags::get_and_set) {
-    const Errno set = node.set_xattr(name.c_str(), operand, 0);
-    if (set != Errno::ok) return fail(set);
+    TRY_VOID(as_result(node.set_xattr(name.c_str(), operand, 0)));
     if (got >= 0) reply.set_bytes(key, current.substr(0, static_cast<std::size_t>(got)));
     return Void{};
   }
-  if (!is_zero(operand)) {
+  if (!has_only_zeros(operand)) {
     current = xattrop_result(type, current, operand);
-    const Errno set = node.set_xattr(name.c_str(), current, 0);
-    if (set != Errno::ok) return fail(set);
+    TRY_VOID(as_result(node.set_xattr(name.c_str(), current, 0)));
   }
   reply.set_bytes(key, std::move(current));
   return Void{};

@@ -9,15 +9,12 @@
 #include <set>
 
 #include "core/reached.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
 namespace {
-
-bool is_zero_counter(std::string_view bytes) {
-  return bytes.find_first_not_of('\0') == std::string_view::npos;
-}
 
 /// The descriptor keeps both steps on one file, even if heal creates the gfid again meanwhile.
 Errno remove_if_zero(Node file, Object& object) {
@@ -25,7 +22,7 @@ Errno remove_if_zero(Node file, Object& object) {
   const std::lock_guard lock(object.update);
   const Result<std::string> value = file.get_xattr(names::disperse_counter);
   if (!value) return value.error().code;
-  if (!is_zero_counter(*value)) return Errno::ok;
+  if (!has_only_zeros(*value)) return Errno::ok;
   reached("posix: a dirty counter of zero is removed");
   return file.remove_xattr(names::disperse_counter);
 }
@@ -37,7 +34,7 @@ void Posix::queue_zero_counter(const Inode& inode, const Dict& operands, const D
   const auto operand = operands.get_bytes(disperse_keys::dirty);
   const auto result = results.get_bytes(disperse_keys::dirty);
   const bool has_become_zero =
-      operand && result && !is_zero_counter(*operand) && is_zero_counter(*result);
+      operand && result && !has_only_zeros(*operand) && has_only_zeros(*result);
   if (!has_become_zero || inode.type() != S_IFREG || !settings_->options.ctime) return;
   if (zero_counters_.empty() && !nursery_.is_closing())
     nursery_.spawn([this] {

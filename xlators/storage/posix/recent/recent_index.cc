@@ -50,8 +50,7 @@ Errno make_empty_file(int at, const char* path) {
 }
 
 Errno remove_if_present(int at, const char* path) {
-  const Errno removed = remove_tree(at, path, true, {});
-  return removed == Errno::noent ? Errno::ok : removed;
+  return ignore_error(Errno::noent, remove_tree(at, path, true, {}));
 }
 
 Errno link_recent_entry(int at, const std::string& path) {

@@ -33,8 +33,7 @@ Result<Void> fill_new_fragment(const Node& kept, const salvage::NewFile& file,
   st.st_uid = st.st_gid = 0;
   st.st_mode = S_IFREG | S_IRUSR | S_IWUSR;
   TRY_VOID(apply_attributes(copy, st, xattrs));
-  if (const Errno synced = copy.sync(false); synced != Errno::ok) return fail(synced);
-  return Void{};
+  return as_result(copy.sync(false));
 }
 
 }  // namespace

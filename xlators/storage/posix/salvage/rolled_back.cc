@@ -37,8 +37,7 @@ Result<Void> fill_salvaged_copy(const Node& file, const struct stat& st,
   std::erase_if(all, [](const std::string& name) { return !belongs_in_salvage(name); });
   TRY(const XattrList xattrs, read_named_xattrs(file, std::move(all)));
   TRY_VOID(apply_attributes(copy, st, xattrs));
-  if (const Errno synced = copy.sync(false); synced != Errno::ok) return fail(synced);
-  return Void{};
+  return as_result(copy.sync(false));
 }
 
 }  // namespace
@@ -76,9 +75,7 @@ Result<Void> salvage_before_rollback(const Brick& brick, const Gfid& gfid, const
   }
   reached("salvage: a brick keeps a fragment that it rolls back");
   // An ordered journal makes the name durable together with the first step of the rollback.
-  const Errno committed = brick.has_ordered_journal() ? Errno::ok : brick.commit_metadata();
-  if (committed != Errno::ok) return fail(committed);
-  return Void{};
+  return as_result(brick.has_ordered_journal() ? Errno::ok : brick.commit_metadata());
 }
 
 }  // namespace ashlar::posix

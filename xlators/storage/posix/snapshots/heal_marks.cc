@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "core/single_user.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 
@@ -16,10 +17,6 @@ namespace {
 
 constexpr std::string_view afr_dirty_xattr = "trusted.afr.dirty";
 constexpr std::size_t afr_value_bytes = 12, afr_counter_bytes = 4;
-
-bool has_nonzero_counter(std::string_view counters) {
-  return counters.find_first_not_of('\0') != std::string_view::npos;
-}
 
 void raise_counters(XattrList& xattrs, const std::string& name, const std::string& operand) {
   auto xattr = std::ranges::find(xattrs, name, &XattrList::value_type::first);
@@ -33,7 +30,7 @@ void raise_counters(XattrList& xattrs, const std::string& name, const std::strin
 /// Granular entry heal examines only the indexed names, unless the data counter is raised too.
 void request_full_entry_heal(std::string& counters) {
   if (counters.size() == afr_value_bytes &&
-      has_nonzero_counter(std::string_view(counters).substr(2 * afr_counter_bytes)))
+      !has_only_zeros(std::string_view(counters).substr(2 * afr_counter_bytes)))
     counters[afr_counter_bytes - 1] |= 1;
 }
 
@@ -69,7 +66,7 @@ void HealMarks::add(const Dict& request) {
     changed_names.emplace(*name);
   for (const auto& [key, value] : request) {
     const std::string operand = key.text().starts_with("trusted.") ? on_disk(value) : "";
-    if (!has_nonzero_counter(operand)) continue;
+    if (has_only_zeros(operand)) continue;
     std::string& merged = operands[std::string(key.text())];
     merged.resize(operand.size());
     std::ranges::transform(merged, operand, merged.begin(),
@@ -83,7 +80,7 @@ Errno prepare_heal(const Brick& source, const Brick& copy, const Gfid& gfid, boo
   bool is_dirty = false, is_pending = false;
   for (auto& [name, value] : xattrs) {
     const bool is_afr = name.starts_with(names::counter);
-    if ((!is_afr && name != names::disperse_counter) || !has_nonzero_counter(value)) continue;
+    if ((!is_afr && name != names::disperse_counter) || has_only_zeros(value)) continue;
     (name == afr_dirty_xattr ? is_dirty : is_pending) = true;
     if (is_directory && is_afr && name != afr_dirty_xattr) request_full_entry_heal(value);
   }
