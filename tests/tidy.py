@@ -73,7 +73,7 @@ LARGE_CLASSES = {
     "xlators/cluster/disperse/transaction/held_lock.h: HeldLock": 103,
     "xlators/cluster/replicate/replicate.h: Replicate": 117,
     "xlators/features/locks/locks.h: Locks": 125,
-    "xlators/features/shard/shard.h: Shard": 108,
+    "xlators/features/shard/shard.h: Shard": 107,
     "xlators/storage/posix/posix.h: Posix": 158,
 }
 

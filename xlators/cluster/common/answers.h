@@ -1,10 +1,12 @@
 // Collects and classifies the answers of a group's children to one fop.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <vector>
 
 #include "core/fops.h"
+#include "protocol/fops/gone.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/child_set.h"
 
@@ -37,18 +39,23 @@ ChildSet failed(const A& answers) {
 }
 template <class A>
 ChildSet failed_with(const A& answers, Errno code) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error() == code) set.add(child);
-  return set;
+  return failed(answers).where([&](std::size_t child) { return answers[child]->error() == code; });
+}
+/// The children whose error, or whose reply, has the key.
+template <class A>
+ChildSet failed_with(const A& answers, KeyName key) {
+  return failed(answers).where(
+      [&](std::size_t child) { return answers[child]->error().xdata.contains(key); });
+}
+template <class A>
+ChildSet succeeded_with(const A& answers, KeyName key) {
+  return succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->xdata.contains(key); });
 }
 /// The children that synced their current state, but report changes lost in an earlier crash.
 template <class A>
 ChildSet with_earlier_loss(const A& answers) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(recovery_keys::earlier_loss)) set.add(child);
-  return set;
+  return failed_with(answers, recovery_keys::earlier_loss);
 }
 /// The children that report that the object does not exist.
 template <class A>
@@ -59,8 +66,7 @@ ChildSet without_object(const A& answers) {
 /// either for a removed object, depending on whether it still knows the inode.
 template <class A>
 ChildSet refused_as(const A& answers, Errno code) {
-  const bool is_gone = code == Errno::noent || code == Errno::stale;
-  return is_gone ? without_object(answers) : failed_with(answers, code);
+  return is_gone(code) ? without_object(answers) : failed_with(answers, code);
 }
 /// The children that have the name without a gfid: the creation was interrupted, or the object was
 /// not created through the volume.
@@ -82,12 +88,33 @@ template <class Value>
 ChildSet most_alike(ChildSet children, Value value) {
   ChildSet best;
   for (const std::size_t child : children) {
-    ChildSet alike;
-    for (const std::size_t other : children)
-      if (value(other) == value(child)) alike.add(other);
+    const ChildSet alike =
+        children.where([&](std::size_t other) { return value(other) == value(child); });
     if (alike.size() > best.size()) best = alike;
   }
   return best;
+}
+
+/// The subset of `children` with the highest `value(child)`.
+template <class Value>
+ChildSet with_highest(ChildSet children, Value value) {
+  ChildSet best;
+  for (const std::size_t child : children) {
+    if (!best.empty() && value(child) > value(best.front())) best = {};
+    if (best.empty() || value(child) == value(best.front())) best.add(child);
+  }
+  return best;
+}
+
+/// Moves the fds out of the answers of `children`. That of `replier` is already in `reply`.
+template <class A, class Reply>
+std::array<FdPtr, children_max> take_fds(A& answers, ChildSet children, std::size_t replier,
+                                         Reply& reply) {
+  std::array<FdPtr, children_max> fds;
+  fds[replier] = std::move(reply.fd);
+  for (const std::size_t child : children - ChildSet::of(replier))
+    fds[child] = std::move((*answers[child])->fd);
+  return fds;
 }
 
 /// The error of a lookup that failed on every child. ENOENT is preferred, because a child that
@@ -105,10 +132,8 @@ bool is_disk_error(Errno code);
 /// The children that failed with a disk error.
 template <class A>
 ChildSet with_disk_error(const A& answers) {
-  ChildSet set;
-  for (const std::size_t child : failed(answers))
-    if (is_disk_error(answers[child]->error().code)) set.add(child);
-  return set;
+  return failed(answers).where(
+      [&](std::size_t child) { return is_disk_error(answers[child]->error().code); });
 }
 
 }  // namespace ashlar::cluster

@@ -9,6 +9,7 @@
 #include "core/check.h"
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
@@ -18,26 +19,17 @@ namespace {
 
 /// The bricks that have failed a write and could not restore what it had replaced.
 ChildSet with_torn_fragment(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(write_ranges::not_restored)) children.add(child);
-  return children;
+  return failed_with(answers, write_ranges::not_restored);
 }
 
 /// The bricks on which a checkpoint has begun since the first write after the base.
 ChildSet with_older_writes(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(keys::write_state)) children.add(child);
-  return children;
+  return succeeded_with(answers, keys::write_state);
 }
 
 /// The bricks that have refused a write because of keys::only_if_fresh.
 ChildSet awaiting_sync(const Answers<Write>& answers) {
-  ChildSet children;
-  for (const std::size_t child : failed(answers))
-    if (answers[child]->error().xdata.contains(keys::only_if_fresh)) children.add(child);
-  return children;
+  return failed_with(answers, keys::only_if_fresh);
 }
 
 void make_atomic(Write& op, std::uint64_t step, std::uint64_t size, ChildSet targets,
@@ -145,8 +137,7 @@ bool StripeIo::decode_inline(const Answers<Lookup>& answers, ChildSet up_to_date
 /// A copy of the whole stripe at `offset`, zeros where the file has ended.
 Result<IoBuf> StripeIo::stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset) {
   const std::uint64_t bytes = group_.stripe_bytes();
-  IoBuf copy = IoBuf::allocate(bytes);
-  std::memset(copy.data(), 0, bytes);
+  IoBuf copy = zero_filled(bytes);
   if (offset >= held.size()) return copy;
   const std::uint64_t there = std::min(bytes, held.size() - offset);
   const auto known = std::ranges::find(held.stripes, offset, &HeldLock::Stripe::offset);
@@ -307,9 +298,8 @@ Result<PrePostReply> StripeIo::send_once(Call& call, HeldLock& held, const FdPtr
 Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Write>& answers,
                                               std::uint64_t bytes, std::uint64_t size,
                                               std::uint64_t step) {
-  ChildSet done;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->written == bytes) done.add(child);
+  const ChildSet done = succeeded(answers).where(
+      [&](std::size_t child) { return (*answers[child])->written == bytes; });
   held.exclude(held.healing() - done);
   const ChildSet counting = done & held.members();
   group_.log_disk_errors("a write", held.inode()->gfid(), answers);

@@ -26,9 +26,7 @@ ChildSet same_object(const Answers<Lookup>& answers, std::size_t chosen) {
 }
 
 ChildSet with_content(const Answers<Lookup>& answers, ChildSet children) {
-  for (const std::size_t child : children)
-    if (!(*answers[child])->xdata.contains(keys::content)) children.remove(child);
-  return children;
+  return children & succeeded_with(answers, keys::content);
 }
 
 bool has_entry_lock(const Answers<Lookup>& answers) {
@@ -63,9 +61,7 @@ bool differ_in_nlink(const Lookup& op, const Answers<Lookup>& answers) {
 /// A brick that has just replaced another has an empty root, which is not blamed yet. It lacks the
 /// mdata xattr, so it is not read while a replica with that xattr is readable.
 void leave_out_new(const Answers<Lookup>& answers, Readable& readable) {
-  ChildSet with_times;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(keys::mdata)) with_times.add(child);
+  const ChildSet with_times = succeeded_with(answers, keys::mdata);
   if (!(readable.data & with_times).empty()) readable.data &= with_times;
   if (!(readable.metadata & with_times).empty()) readable.metadata &= with_times;
 }
@@ -187,9 +183,7 @@ Answers<Lookup> Replicate::send_before_rmdir(Call& call, const Lookup& request,
                                              const Gfid& directory) {
   Answers<Lookup> answers =
       locks_.lock_with_lookup(inodes().intern(directory, S_IFDIR), call, request);
-  ChildSet confirming;
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.contains(compound_keys::before_rmdir)) confirming.add(child);
+  const ChildSet confirming = succeeded_with(answers, compound_keys::before_rmdir);
   if (confirming != group_.all())
     for (const std::size_t child : confirming)
       (*answers[child])->xdata.erase(compound_keys::before_rmdir);
@@ -530,11 +524,7 @@ Result<Lookup::Reply> Replicate::merge_replies(Call& call, const Lookup& op,
   const std::size_t chosen = replicas_.choose(having, (*answers[having.front()])->stat.gfid, false);
   const Iatt& stat = (*answers[chosen])->stat;
   const ChildSet same = same_object(answers, chosen);
-  if (op.loc.inode && op.loc.gfid() != stat.gfid) {
-    Error changed(Errno::stale, name());
-    changed.xdata.set_int(keys::gfid_changed, static_cast<std::int64_t>(1));
-    return std::unexpected(std::move(changed));
-  }
+  if (op.loc.inode && op.loc.gfid() != stat.gfid) return group_keys::gfid_changed_error(name());
   ReplicaStates seen(group_.size());
   for (const std::size_t child : same) seen[child] = replicas_.read(answers, child);
   const InodePtr inode = inodes().intern(stat);

@@ -56,9 +56,8 @@ Result<Void> Healer::outvote(Call& call, const InodePtr& inode, ChildSet bricks,
 /// makes. An empty copy must not outvote a brick that has lost only unsynced changes.
 /// cost  0, or that of the lock. Suspends.
 bool Healer::align_old_copies(Call& call, const InodePtr& inode, const Inspection& seen) {
-  ChildSet versioned;
-  for (const std::size_t child : seen.having)
-    if (!seen.xattrs[child].version.is_zero()) versioned.add(child);
+  const ChildSet versioned =
+      seen.having.where([&](std::size_t child) { return !seen.xattrs[child].version.is_zero(); });
   if (versioned == seen.having || !group_.is_enough(versioned) ||
       (versioned & group_.unverified()).empty())
     return false;
@@ -91,9 +90,7 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode, const In
     // The trash gives a new directory the gfid of its predecessor at that path, and no version
     // xattr. If enough bricks have such a directory, the others have missed the removal of the old
     // one.
-    ChildSet successors;
-    for (const std::size_t child : answered)
-      if (!(*answers[child])->xdata.contains(keys::version)) successors.add(child);
+    const ChildSet successors = answered - succeeded_with(answers, keys::version);
     if (inode->is_dir() && !inode->is_root() && group_.is_enough(successors) &&
         !latest.version.is_zero() && !latest.is_healing())
       return outvote(call, inode, successors, latest.version);
