@@ -22,7 +22,6 @@
 #include "protocol/cluster/seal.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/cluster/thin_arbiter_report.h"
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/delegation.h"
 #include "protocol/georep.h"
 #include "protocol/journal.h"
@@ -107,8 +106,6 @@ inline constexpr auto table = [] {
       {linkto_writes::support_ipc, "migration support", any_client},
       {lost_writes::query_ipc, "query lost writes", any_client},
       {lost_writes::make_final_ipc, "make loss final", writing_client},
-      {lost_writes::known_crash_ipc, "query known crash", own_process},
-      {lost_writes::synced_elsewhere_ipc, "record sync of other bricks", own_process},
       {mapped_writes::hold_ipc, "hold lock delegation", own_process},
       {mapped_writes::release_ipc, "release lock delegation", own_process},
       {name_votes::hello_ipc, "begin name session", any_client},
@@ -134,7 +131,6 @@ inline constexpr auto table = [] {
       {short_gfid::complete_ipc, "complete gfid", any_client},
       {strays::set_aside_ipc, "set stray aside", writing_client},  // every client heals names
       {thin_arbiter_report::ipc, "report thin arbiter", any_client},
-      {unsynced::query_ipc, "query unsynced changes", own_process},
       {unwritten::query_ipc, "query unwritten changes", own_process},
   });
 }();

@@ -35,12 +35,6 @@ inline constexpr KeyName local_key{"ashlar.lost-writes.local"};
 inline constexpr std::uint32_t query_ipc = 0x414c5701;
 /// Tells a brick that its loss is final. The copy stays damaged.
 inline constexpr std::uint32_t make_final_ipc = 0x414c5702;
-/// Asks protocol/client whether its brick has lost unsynced changes of this client in a crash. The
-/// request is not sent, and so works while the brick is down. It fails as the next sync would.
-inline constexpr std::uint32_t known_crash_ipc = 0x414c5703;
-/// Tells protocol/client that other bricks have synced all changes which its brick has received, so
-/// that their loss on this brick is no error. The request is not sent.
-inline constexpr std::uint32_t synced_elsewhere_ipc = 0x414c5704;
 /// The gfid, in all requests.
 inline constexpr KeyName file_key{"ashlar.lost-writes.file"};
 

@@ -1,25 +1,17 @@
-// The request with which a front end takes over the unreported errors of changes that were logged
-// under write delegations, before it stops using a graph. It never leaves the client.
+// How a front end takes over the unreported errors of changes that were logged under write
+// delegations, before it stops using a graph.
 #pragma once
 
-#include <cstring>
-#include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
-#include "protocol/mount/unwritten.h"
+#include "core/gfid.h"
+#include "core/result.h"
 
 namespace ashlar::failed_changes {
 
-/// In a request to performance/delegations, with the value 1: it completes its log, returns its
-/// errors under the same key, and forgets them. Suspends.
-inline constexpr KeyName key{"ashlar.failed-changes"};
-
-/// The next sync of `object` must fail with `code`.
-struct Failure {
-  Gfid object = Gfid::null();
-  Errno code = Errno::ok;
-};
+/// The next sync of each object must fail with its code.
+using Failures = std::vector<std::pair<Gfid, Errno>>;
 /// As the object of a failure: whichever directory is synced next.
 inline Gfid any_directory() { return Gfid::null(); }
 /// As the object of a failure: every file, until a directory has been synced.
@@ -29,23 +21,12 @@ inline Gfid every_file() {
   return gfid;
 }
 
-inline Ipc request() {
-  Ipc op{.op = unwritten::query_ipc};
-  op.xdata.set_int(key, 1);
-  return op;
-}
-inline Ipc::Reply reply(const std::vector<Failure>& failures) {
-  Ipc::Reply made;
-  made.xdata.set_bytes(key, std::string(reinterpret_cast<const char*>(failures.data()),
-                                        failures.size() * sizeof(Failure)));
-  return made;
-}
-inline std::vector<Failure> failures_in(const Ipc::Reply& answer) {
-  const std::string_view bytes = answer.xdata.get_bytes(key).value_or("");
-  std::vector<Failure> failures(bytes.size() / sizeof(Failure));
-  for (std::size_t i = 0; i < failures.size(); ++i)
-    std::memcpy(&failures[i], bytes.data() + i * sizeof(Failure), sizeof(Failure));
-  return failures;
-}
+/// performance/delegations; found by dynamic_cast.
+class Keeper {
+ public:
+  virtual ~Keeper() = default;
+  /// Completes the log, returns its errors, and forgets them. Suspends.
+  virtual Result<Failures> take_failures() = 0;
+};
 
 }  // namespace ashlar::failed_changes

@@ -2,14 +2,16 @@
 
 import errno
 import os
+from contextlib import contextmanager
 
 from lib import rebalance
 from lib.case import expect_errno, timeout
-from lib.disks import SHARDS, DiskVolume
+from lib.disks import SHARDS, DiskVolume, LoopDisk
 from lib.gfapi_client import GfapiClient
 from lib.shell import wait_for
 
 WRITE_THROUGH = (("performance.write-behind", "off"),)
+DISK_ERRORS = (errno.EIO, errno.ENOSPC)
 
 
 def switch_graph(volume, mount=None, program=None):
@@ -19,6 +21,14 @@ def switch_graph(volume, mount=None, program=None):
     if program:
         wait_for("the library's graph switch", lambda: program.ask("volfile-has", "performance/quick-read") == "no",
                  timeout_s=90)
+
+
+@contextmanager
+def next_graph(mount):
+    """Waits for the graph switch that the body causes."""
+    before = mount.log().count("switched to graph")
+    yield
+    wait_for("the mount's graph switch", lambda: mount.log().count("switched to graph") > before, timeout_s=90)
 
 
 def bring_back(volume, mount):
@@ -88,25 +98,38 @@ def test_an_idle_descriptor_keeps_its_file_after_the_brick_is_back(box):
 
 
 def check_unsynced_writes_are_reported(box, options, size):
-    volume, mount = box.mounted_volume(volume_options=(*WRITE_THROUGH, *options), bricks=2)
-    with open(mount / name_on(volume, mount, 0 if options else 1, "a"), "r+b", buffering=0) as file:
-        for offset in range(0, size, 4 << 20):
-            os.pwrite(file.fileno(), b"unsynced", offset)
-        assert rebalance.data_files(volume.bricks[1])
-        volume.kill_brick(index=1)
-        switch_graph(volume, mount)
-        bring_back(volume, mount)
-        expect_errno(errno.EIO, os.fsync, file.fileno())
-        os.fsync(file.fileno())
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "distribute", options=(*WRITE_THROUGH, *options))
+    mount = node.mount(node, "vol")
+    for loses_power in (False, True):
+        name = name_on(volume, mount, 0 if options else 1, f"a{loses_power}")
+        volume.sync()
+        with open(mount / name, "r+b", buffering=0) as file:
+            before = set(rebalance.data_files(volume.bricks[1]))
+            for offset in range(0, size, 4 << 20):
+                os.pwrite(file.fileno(), b"unsynced", offset)
+            assert not options or set(rebalance.data_files(volume.bricks[1])) > before
+            if loses_power:
+                volume.lose_power(1)
+            else:
+                volume.kill_brick(index=1)
+            with next_graph(mount):
+                volume.set("performance.quick-read", "on" if loses_power else "off")
+            if loses_power:
+                volume.restore_power(1)
+            bring_back(volume, mount)
+            if loses_power:
+                expect_errno(errno.EIO, os.fsync, file.fileno())
+            os.fsync(file.fileno())
 
 
-@timeout(180)
-def test_fsync_reports_unsynced_writes_on_a_brick_that_was_down_during_a_graph_switch(box):
+@timeout(300)
+def test_fsync_reports_only_real_losses_of_a_brick_that_was_down_during_a_graph_switch(box):
     check_unsynced_writes_are_reported(box, (), 1)
 
 
-@timeout(180)
-def test_fsync_reports_unsynced_shards_on_a_brick_that_was_down_during_a_graph_switch(box):
+@timeout(300)
+def test_fsync_reports_only_really_lost_shards_of_a_brick_that_was_down_during_a_graph_switch(box):
     check_unsynced_writes_are_reported(box, SHARDS, 100 << 20)
 
 
@@ -141,3 +164,127 @@ def test_fsync_after_a_migration_fails_only_if_the_old_brick_has_lost_power(box)
             if loses_power:
                 expect_errno(errno.EIO, os.fsync, file.fileno())
             os.fsync(file.fileno())
+
+
+def sync_anew(path):
+    with open(path, "rb") as file:
+        os.fsync(file.fileno())
+
+
+def volume_with_closed_files(box, form, options=(), size=1):
+    """The files "unsynced" and "synced" have been written and closed."""
+    node = box.node()
+    volume = DiskVolume.on_disks(node, form, options=options)
+    mount = node.mount(node, "vol")
+    for name in ("unsynced", "synced"):
+        (mount / name).touch()
+        sync_anew(mount / name)
+    volume.sync()
+    for name in ("synced", "unsynced"):
+        with open(mount / name, "r+b", buffering=0) as file:
+            for offset in range(0, size, 4 << 20):
+                os.pwrite(file.fileno(), b"new", offset)
+            if name == "synced":
+                os.fsync(file.fileno())
+    return volume, mount
+
+
+def cycle_power(volume, mount, *indexes):
+    volume.lose_power(*indexes)
+    volume.restore_power(*indexes)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+
+
+def assert_loss_is_reported_once(mount, name="unsynced"):
+    sync_anew(mount / "synced")
+    expect_errno(errno.EIO, sync_anew, mount / name)
+    sync_anew(mount / name)
+
+
+def check_closed_file_is_remembered(box, form):
+    volume, mount = volume_with_closed_files(box, form)
+    old = range(len(volume.bricks))
+    with next_graph(mount):
+        volume.add_disks(len(old))
+    cycle_power(volume, mount, *old)
+    assert_loss_is_reported_once(mount)
+
+
+@timeout(180)
+def test_the_loss_of_a_closed_file_is_reported_after_add_brick(box):
+    check_closed_file_is_remembered(box, "single")
+
+
+@timeout(180)
+def test_the_loss_of_a_closed_dispersed_file_is_reported_after_add_brick(box):
+    check_closed_file_is_remembered(box, "disperse")
+
+
+@timeout(180)
+def test_the_loss_of_a_closed_file_is_reported_after_add_brick_and_a_migration(box):
+    volume, mount = volume_with_closed_files(box, "single")
+    with next_graph(mount):
+        volume.add_disks(1)
+    volume.node.gluster("volume", "rebalance", "vol", "fix-layout", "start")
+    wait_for("the new layout",
+             lambda: "completed" in volume.node.gluster("volume", "rebalance", "vol", "status").stdout)
+    cycle_power(volume, mount, 0)
+    target = name_on(volume, mount, 1, "b")
+    (mount / "unsynced").rename(mount / target)
+    other = volume.node.mount(volume.node, "vol")
+    os.setxattr(other / target, "trusted.distribute.migrate-data", b"force")
+    assert target in rebalance.data_files(volume.bricks[1])
+    assert_loss_is_reported_once(mount, target)
+
+
+@timeout(180)
+def test_the_lost_shards_of_a_closed_file_are_reported_after_add_brick(box):
+    volume, mount = volume_with_closed_files(box, "distribute", SHARDS, 60 << 20)
+    without_base = 1 if "unsynced" in rebalance.data_files(volume.bricks[0]) else 0
+    with next_graph(mount):
+        volume.add_disks(1)
+    cycle_power(volume, mount, without_base)
+    assert_loss_is_reported_once(mount)
+
+
+@timeout(180)
+def test_a_failed_write_back_of_a_closed_file_is_reported_after_add_brick(box):
+    volume, mount = volume_with_closed_files(box, "single")
+    with open(mount / "unsynced", "ab") as file:
+        file.write(os.urandom(4 << 20))
+    with next_graph(mount):
+        volume.add_disks(1)
+    volume.disks[0].fail_writeback()
+    other = volume.node.mount(volume.node, "vol")
+    expect_errno(DISK_ERRORS, sync_anew, other / "unsynced")  # the kernel's only report goes to this client
+    volume.disks[0].restore_writeback()
+    expect_errno(DISK_ERRORS, sync_anew, mount / "unsynced")
+    sync_anew(mount / "unsynced")
+
+
+def add_replica(volume, mount):
+    volume.disks.append(LoopDisk(volume.node.sandbox, "xfs"))
+    volume.bricks.append(volume.disks[-1].path / "brick")
+    with next_graph(mount):
+        volume.node.gluster("volume", "add-brick", "vol", "replica", "3", volume.brick_name(2), "force")
+    volume.wait_for_bricks(mount, 3)
+    wait_for("the heal of the new replica", lambda: "unsynced" in rebalance.data_files(volume.bricks[2]), timeout_s=90)
+    volume.wait_until_healed()
+
+
+@timeout(240)
+def test_a_new_replica_does_not_hide_the_loss_of_a_closed_file(box):
+    volume, mount = volume_with_closed_files(box, "replica2")
+    add_replica(volume, mount)
+    cycle_power(volume, mount, 0, 1)
+    volume.wait_until_healed()
+    assert_loss_is_reported_once(mount)
+
+
+@timeout(240)
+def test_a_closed_file_survives_a_new_replica_and_one_power_loss_without_a_report(box):
+    volume, mount = volume_with_closed_files(box, "replica2")
+    add_replica(volume, mount)
+    cycle_power(volume, mount, 0)
+    sync_anew(mount / "unsynced")
+    assert (mount / "unsynced").read_text() == "new"

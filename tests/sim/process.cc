@@ -158,6 +158,7 @@ Result<Void> Process::move_files(Graph& next) {
     file->has_lost_writes |= handover.has_lost_writes();
   }
   front::keep_failed_changes(old, sync_errors);
+  front::take_over_ledgers(old, next);
   is_switching_ = false;
   hold_requests(Nanos(0));
   return Void{};

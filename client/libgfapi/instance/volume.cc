@@ -143,6 +143,7 @@ Result<Void> Volume::switch_to(Graph& next) {
   move_files(graph(), next);
   front::keep_failed_changes(graph(), sync_errors);
   move_files(graph(), next);  // calls that were in flight may have opened files meanwhile
+  front::take_over_ledgers(graph(), next);
   const std::unique_ptr<front::GraphUse> old =
       std::exchange(use_, std::make_unique<front::GraphUse>());
   use_->graph = &next;

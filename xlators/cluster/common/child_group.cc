@@ -130,6 +130,9 @@ FdPtr ChildGroup::make_fd(const InodePtr& inode, std::int32_t flags, std::int32_
   auto open = std::make_unique<OpenFd>();
   open->fds = std::move(fds);
   open->flags = flags;
+  // As in Linux, a new fd is exempt only from losses that another one has reported.
+  if (const auto* known = ledger::find_account(*inode, self_); known && !known->due_loss())
+    open->losses_seen = known->losses();
   fd->slots().put(index(), std::move(open));
   if (on_new_fd) on_new_fd(*fd);
   return fd;
@@ -169,23 +172,21 @@ bool is_disk_error(Errno code) {
   return is_damage(code) || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
 }
 
-std::optional<Error> ChildGroup::known_crash(ChildSet children, const Fd& fd) {
-  for (const std::size_t child : children) {
-    Call call;
-    Ipc ask = lost_writes::request(lost_writes::known_crash_ipc, fd.gfid());
-    if (const auto reply = children_[child].xlator->fop(call, ask); lost_writes::is_loss(reply))
-      return reply.error();
-  }
-  return std::nullopt;
+/// The account of the protocol/client below `child`.
+static ledger::Account& brick_account(const Xlator* child, const Fd& fd) {
+  while (!child->children().empty()) child = child->children().front();
+  return ledger::account_of(*fd.inode(), *child);
+}
+
+const Error* ChildGroup::known_crash(ChildSet children, const Fd& fd) {
+  for (const std::size_t child : children)
+    if (const Error* loss = brick_account(children_[child].xlator, fd).due_loss()) return loss;
+  return nullptr;
 }
 
 void ChildGroup::record_sync_elsewhere(ChildSet children, const Fd& fd) {
-  for (const std::size_t child : children) {
-    Call call;
-    Ipc tell = lost_writes::request(lost_writes::synced_elsewhere_ipc, fd.gfid());
-    // Only protocol/client reports such losses, and it does not fail here.
-    (void)children_[child].xlator->fop(call, tell);
-  }
+  for (const std::size_t child : children)
+    brick_account(children_[child].xlator, fd).record_sync_elsewhere();
 }
 
 }  // namespace ashlar::cluster

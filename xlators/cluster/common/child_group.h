@@ -19,7 +19,7 @@
 #include "protocol/fops/blocking.h"
 #include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
-#include "xlators/cluster/common/missed_changes.h"
+#include "xlators/cluster/common/sync_ledger.h"
 
 namespace ashlar::cluster {
 
@@ -59,6 +59,8 @@ class UndecidedNames {
   virtual void collect_soon() = 0;
 };
 
+using ledger::MissedChanges;
+
 /// The state of an fd that was opened through the group. `fds` is null for a child on which the
 /// file is not open.
 struct OpenFd final : Slot {
@@ -70,8 +72,7 @@ struct OpenFd final : Slot {
   std::array<FdPtr, children_max> fds;
   std::shared_ptr<void> partial_open;  ///< The entry of PartialOpens, which ends with the fd.
   std::int32_t flags = 0;              ///< The flags with which the children open the file.
-  /// How many of the inode's failed syncs this fd has reported, or need not report.
-  std::uint32_t sync_errors_seen = 0;
+  ledger::LossCount losses_seen = 0;
   std::unique_ptr<FdLocks> locks;  ///< Null until SetLocks gets a request for a lock.
   bool has_locks = false;          ///< For stripe: the fd may hold POSIX locks on the first child.
   /// A directory entry that was returned, kept for resuming the listing on another child.
@@ -86,6 +87,16 @@ struct OpenFd final : Slot {
   /// they may differ. It holds those entries.
   std::optional<std::unordered_set<Gfid, GfidHash>> unsettled;
 };
+
+/// Takes the fds of `children` from their answers. That of `replier` has been moved to `reply`.
+template <class A, class Reply>
+std::array<FdPtr, children_max> take_fds(A& answers, ChildSet children, std::size_t replier,
+                                         Reply& reply) {
+  std::array<FdPtr, children_max> fds;
+  for (const std::size_t child : children) fds[child] = std::move((*answers[child])->fd);
+  fds[replier] = std::move(reply.fd);
+  return fds;
+}
 
 /// The children of a cluster translator: which of them are up, and how fops are sent to them.
 class ChildGroup {
@@ -127,9 +138,9 @@ class ChildGroup {
   virtual bool can_restore_from(ChildSet children) const { return children == all(); }
   /// The children whose acceptance of a change under a quota holds for all children.
   virtual ChildSet quota_deciders() const { return {}; }
-  /// The children that cannot restore this client's changes to the object since its last sync; null
-  /// if that is not recorded.
-  virtual MissedChanges* missed_changes(Inode&) const { return nullptr; }
+  ledger::Account& account(Inode& inode) const { return ledger::account_of(inode, self_); }
+  /// Never null. See ledger::Account::missed.
+  MissedChanges* missed_changes(Inode& inode) const { return &account(inode).missed; }
   /// The group's name is the domain of its locks.
   const std::string& domain() const { return self_.name(); }
   Lane& lane() const { return self_.lane(); }
@@ -351,8 +362,8 @@ class ChildGroup {
   template <class F>
   Answers<F> sync_all(ChildSet targets, Call& call, const F& op) {
     const FdPtr keep = op.fd;
-    MissedChanges* const record = missed_changes(*keep->inode());
-    const MissedChanges before = record ? *record : MissedChanges();
+    MissedChanges& record = account(*keep->inode()).missed;
+    const MissedChanges before = record;
     const ChildSet missed = before.children();
     const std::uint64_t began_in = generation();
     const auto send = [&](std::size_t child) { return wind(child, call, op); };
@@ -380,19 +391,19 @@ class ChildGroup {
     for (const std::size_t child : succeeded(answers))
       if ((*answers[child])->xdata.contains(recovery_keys::earlier_loss)) return answers;
     const ChildSet done = succeeded(answers);
-    if (!record || !can_restore_from(done - before.sinks())) return answers;
+    if (!can_restore_from(done - before.sinks())) return answers;
     if (can_restore_from(done - missed)) {
       if (generation() == began_in) on_sync_without(all() - up(), *keep);
-    } else if (const auto crash = known_crash(all() - done, *keep)) {
+    } else if (const Error* crash = known_crash(all() - done, *keep)) {
       if (directory_sync::is_internal(*keep)) return answers;
       for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
     }
-    record->clear_after_sync(before);
+    record.clear_after_sync(before);
     return answers;
   }
   /// The error of a child that has lost unsynced changes to the object in a crash, and has not
-  /// reported that yet. The children may be down.
-  std::optional<Error> known_crash(ChildSet children, const Fd& fd);
+  /// reported that yet, or null. The children may be down.
+  const Error* known_crash(ChildSet children, const Fd& fd);
 
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;

@@ -3,9 +3,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "core/fops.h"
 
 namespace ashlar::cluster {
+
+/// The content of a hole.
+inline IoBuf zeros(std::size_t size) {
+  IoBuf buffer = IoBuf::allocate(size);
+  std::fill_n(buffer.data(), size, std::byte{0});
+  return buffer;
+}
 
 /// Reads through `send`, and returns fewer bytes than `op` asks for only if the file ends there.
 /// GlusterFS bricks answer with the bytes that precede a bad sector, and report the error to the

@@ -7,6 +7,7 @@
 #include "protocol/compound/sync_keys.h"
 #include "protocol/quota/client_keys.h"
 #include "xlators/cluster/common/sync_at_close.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
@@ -158,11 +159,7 @@ Result<PrePostReply> Disperse::resize(Call& call, const FdPtr& fd, std::uint64_t
   StripeIo::Change change{.offset = size, .data = {}, .size = size};
   if (size < before) {
     const std::uint64_t rest = group_.align_up(size) - size;
-    if (rest > 0) {
-      const IoBuf zeros = IoBuf::allocate(rest);
-      std::fill_n(zeros.data(), rest, std::byte{0});
-      change.data = Payload(zeros);
-    }
+    if (rest > 0) change.data = Payload(zeros(rest));
     TRY_VOID(io_.write(call, *held, fd, change));
     held->set_stale_tail();
     std::erase_if(held->stripes, [&](const auto& stripe) { return stripe.offset >= size; });

@@ -5,11 +5,9 @@
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"
-#include "protocol/cluster/linkto_writes.h"
 #include "protocol/cluster/whole_commit.h"
 #include "protocol/quota_keys.h"
-#include "xlators/cluster/common/clone_support.h"
-#include "xlators/cluster/common/lost_writes.h"
+#include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/disperse/directory_state.h"
 #include "xlators/cluster/disperse/disperse.h"
 
@@ -38,11 +36,8 @@ Result<typename F::Reply> Disperse::open(Call& call, F& op, std::int32_t flags,
   const ChildSet opened = succeeded(answers);
   if (!group_.is_enough(opened)) return std::unexpected(group_.relevant_error(answers));
   typename F::Reply reply = std::move(**answers[opened.front()]);
-  std::array<FdPtr, children_max> fds;
-  fds[opened.front()] = std::move(reply.fd);
-  for (const std::size_t child : opened)
-    if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
+  reply.fd =
+      group_.make_fd(inode, flags, call.pid, take_fds(answers, opened, opened.front(), reply));
   group_.open_fd(*reply.fd)->flags = brick_flags;
   return reply;
 }
@@ -118,7 +113,8 @@ Result<Void> Disperse::sync_for_close(Call& call, const FdPtr& fd) {
       sync_and_unlock(call, Fsync{.fd = fd, .datasync = true}, std::move(acquired));
   if (synced) return Void{};
   // The application may ignore the result of close, and rely on a later fsync.
-  if (is_disk_error(synced.error().code)) state.sync_error = synced.error();
+  if (is_disk_error(synced.error().code))
+    group_.account(*fd->inode()).owe_to_next_sync(synced.error());
   return std::unexpected(synced.error());
 }
 
@@ -156,15 +152,11 @@ Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const Fsync& op, Held
   const FdPtr& fd = op.fd;
   Result<Fsync::Reply> reply =
       op.datasync ? held->sync_on_quorum(call, fd) : held->sync_with_attributes(call, fd);
+  ledger::Account& account = group_.account(*fd->inode());
   // A disk error reports the loss of the writes, so their rollback must not report it again.
-  if (!reply && is_disk_error(reply.error().code)) group_.has_unsynced_writes(*fd->inode()) = false;
+  if (!reply && is_disk_error(reply.error().code)) account.write_off();
   // One error reports all earlier losses.
-  std::optional<Error> earlier =
-      std::exchange(good_bricks_.state(*fd->inode()).sync_error, std::nullopt);
-  if (earlier || reply)
-    if (std::optional<Error> latest = held->take_sync_error(); !earlier)
-      earlier = std::move(latest);
-  if (earlier) return std::unexpected(*std::move(earlier));
+  TRY_VOID(account.report());
   if (!reply) return reply;
   group_.show_size(reply->prestat, held->size());
   group_.show_size(reply->poststat, held->size());
@@ -242,22 +234,8 @@ Result<Statfs::Reply> Disperse::fop(Call& call, Statfs& op) {
 
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Disperse::fop(Call& call, Ipc& op) {
-  if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
-  if (lost_writes::is_query(op)) {
-    bool is_known = false;
-    if (const InodePtr file = inodes().find(lost_writes::file_in(op))) {
-      InodeState& state = good_bricks_.state(*file);
-      is_known = std::exchange(state.sync_error, std::nullopt).has_value();
-      if (state.held && state.held->take_sync_error()) is_known = true;
-    }
-    return report_lost_writes(group_, call, op, is_known);
-  }
-  Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
-  if (op.op == linkto_writes::support_ipc && !failed(answers).empty())
-    return std::move(*answers[failed(answers).front()]);
-  const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(group_.relevant_error(answers));
-  return std::move(**answers[done.front()]);
+  return answer_ipc(group_, call, op,
+                    [this](const auto& all) { return group_.relevant_error(all); });
 }
 
 // --- Listing ------------------------------------------------------------------------------------

@@ -68,14 +68,6 @@ void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.blocks *= codec_.width();
 }
 
-MissedChanges* Group::missed_changes(Inode& inode) const {
-  return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
-}
-
-bool& Group::has_unsynced_writes(Inode& inode) const {
-  return inode.slots().get_or_make<InodeState>(index()).has_unsynced_writes;
-}
-
 Error Group::relevant_error(Error error, ChildSet lacking) const {
   const bool says_absent = error == Errno::noent || error == Errno::stale;
   if (!says_absent || !is_enough(all() - lacking)) return error;

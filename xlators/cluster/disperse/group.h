@@ -37,9 +37,6 @@ class Group : public ChildGroup {
   std::string_view anonymous_id() const override { return "5a1b8e0c-7d43-4c0a-9e26-d15be25e0001"; }
   bool can_restore_from(ChildSet children) const override { return is_enough(children); }
   ChildSet quota_deciders() const override { return all(); }
-  MissedChanges* missed_changes(Inode& inode) const override;
-  /// See InodeState::has_unsynced_writes.
-  bool& has_unsynced_writes(Inode& inode) const;
   const Options& options() const { return options_; }
   const Codec& codec() const { return codec_; }
   /// The number of fragments that restore a file; always more than half of the children.

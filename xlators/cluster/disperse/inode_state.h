@@ -18,10 +18,7 @@ struct InodeState final : Slot, EagerLockEntry<HeldLock> {
   ChildSet up_to_date;      ///< The bricks that had every change when they were last asked.
   std::uint64_t epoch = 0;  ///< GoodBricks::epoch() at that time; 0 if `up_to_date` is invalid.
   Nanos learned{0};         ///< When the bricks answered.
-  std::optional<Error> sync_error;   ///< Of an internal sync; the next fsync reports it.
-  bool has_unsynced_writes = false;  ///< Of this client, since its last successful sync.
-  MissedChanges missed_changes;      ///< See ChildGroup::missed_changes().
-  Nanos checked_after{0};  ///< The earliest time for the next check, see Disperse::check_later().
+  Nanos checked_after{0};   ///< The earliest time for the next check, see Disperse::check_later().
   /// The descriptors whose next flush must sync, see Disperse::sync_for_close(). They are only
   /// compared: one that was released without a flush can at most cause a needless sync.
   std::vector<const Fd*> writers_without_spare;

@@ -332,11 +332,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   }
   if constexpr (std::same_as<F, Create>) {
     if (!reply.fd) return raise(Errno::io, "the brick's reply has no fd");
-    std::array<FdPtr, children_max> fds;
-    fds[replier] = std::move(reply.fd);
-    for (const std::size_t child : done)
-      if (child != replier) fds[child] = std::move((*answers[child])->fd);
-    reply.fd = group_.make_fd(inode, op.flags, call.pid, std::move(fds));
+    reply.fd = group_.make_fd(inode, op.flags, call.pid, take_fds(answers, done, replier, reply));
     if (created) cluster::SharedLock::share_created_fd(created, group_, reply.fd);
   }
   return reply;

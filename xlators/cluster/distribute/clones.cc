@@ -47,7 +47,7 @@ Result<CopyFileRange::Reply> Clones::copy(Call& call, const CopyFileRange& op) {
     const bool may_overflow = reply.error() == Errno::nospc && !is_single();
     return may_be_gone || may_overflow ? raise(Errno::xdev) : std::move(reply);
   }
-  if (!is_single()) migration_.record_write(*op.to->inode(), child);
+  migration_.record_write(*op.to->inode(), child);
   const std::uint64_t size_min = options_.clone_size_min.bytes;
   const bool is_new_clone = other != child || reply->prestat.size == 0 || reply->copied >= size_min;
   if (is_new_clone && clones::expects_sharing(request) &&

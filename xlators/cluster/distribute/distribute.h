@@ -22,7 +22,7 @@ struct RebalanceParts;
 ///          next lookup repairs what a failed subvolume or client leaves behind. With one child a
 ///          fop costs the same as without distribute.
 /// source   docs/internals/distribution.md
-class Distribute final : public EveryFopXlator<Distribute> {
+class Distribute final : public EveryFopXlator<Distribute>, public ledger::Heir {
  public:
   using Options = distribute::Options;
   Distribute(Setup setup, Options options);
@@ -33,6 +33,9 @@ class Distribute final : public EveryFopXlator<Distribute> {
   void notify(Xlator& from, const Event& event) override;
   void dump(StateDump& out) const override;
   void fini() override;
+  void take_over(Xlator& old) override {
+    parts_.unsynced.take_over(static_cast<Distribute&>(old).parts_.unsynced);
+  }
 
   using EveryFopXlator<Distribute>::fop;
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;

@@ -98,6 +98,8 @@ Result<typename F::Reply> Distribute::every(Call& call, F& op) {
     if constexpr (ChangesData<F> || std::same_as<F, Read>)
       if (is_single())
         return in_full(op, name(), [&](F& part) { return parts_.migration.on_single(call, part); });
+    if constexpr (std::same_as<F, Fsync>)
+      if (is_single()) return parts_.unsynced.sync_single(call, op);
     if (is_single()) return next(call, op);
     if (inode->type() == 0) {
       Call own = as_root(call);
@@ -159,7 +161,11 @@ Result<Create::Reply> Distribute::fop(Call& call, Create& op) {
 Result<Put::Reply> Distribute::fop(Call& call, Put& op) {
   if (!atomic_put::is_requested(op))
     return is_single() ? next(call, op) : raise(Errno::opnotsupp, "a put must be atomic");
-  return is_single() ? parts_.single.make_single(call, op) : parts_.create.make(call, op);
+  if (!is_single()) return parts_.create.make(call, op);
+  const bool has_data = !op.data.empty();
+  TRY(Put::Reply made, parts_.single.make_single(call, op));
+  if (has_data) parts_.migration.record_write(*inodes().intern(made.stat), 0);
+  return made;
 }
 
 Result<Mknod::Reply> Distribute::fop(Call& call, Mknod& op) {

@@ -30,14 +30,14 @@ struct InodeState final : Slot {
   bool is_in_trash = false;             ///< Directories: see TrashDirectories.
   bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
   Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
-  /// Files: this client's unsynced writes (migration/unsynced_writes.h).
+  /// Files: the subvolumes that have this client's unsynced writes (migration/unsynced_writes.h).
   struct Writes {
-    std::optional<Child> child;  ///< The subvolume that has them; empty if there are none.
+    Child child = 0;
     Nanos last_at{0};
-    bool is_in_doubt = false;  ///< That subvolume has been down since.
-    bool may_be_lost = false;  ///< The file has left it while they were in doubt.
-  } writes;
-  std::vector<Child> left_unsynced;  ///< Files: the subvolumes that it left with such writes.
+    bool has_left = false;            ///< The client has seen the file elsewhere since.
+    std::optional<Nanos> doubted_at;  ///< The end of an outage of the subvolume before that.
+  };
+  std::vector<Writes> writes;
   Mutex overflowing;  ///< Files: held while this client migrates it off a full subvolume.
   std::optional<std::uint64_t> size_after_append;  ///< Files: as of this client's last append.
 

@@ -8,11 +8,6 @@
 namespace ashlar::replicate {
 namespace {
 
-SyncState* find_syncs(GoodReplicas& replicas, const Fd& fd) {
-  InodeState* state = replicas.find_state(*fd.inode());
-  return state ? state->find_syncs() : nullptr;
-}
-
 /// A brick finds a deleted open file only through an fd.
 Answers<Xattrop> update_changelogs(Group& group, ChildSet children, Call& call, const Xattrop& op) {
   return group.ask_all<Xattrop>(children, [&](std::size_t child) {
@@ -48,10 +43,11 @@ ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr&
 void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                         ChildSet losers, const Error& error) {
   Shield shield;
-  SyncState& syncs = replicas.state(*inode).syncs();
-  ++syncs.error_count;
-  syncs.last_error = error;
-  syncs.is_reported = false;
+  Error loss = error;
+  loss.detail = "too few bricks could sync earlier changes" +
+                (error.detail.empty() ? "" : ": " + error.detail);
+  group.account(*inode).owe_to_open_fds(loss);
+  group.account(*inode).owe_to_next_sync(loss);
   group.log().warning("<gfid:{}>: too few bricks could sync it, and recent changes may be lost: {}",
                       inode->gfid().text(), describe(error));
   if (!blame_unless_last(group, replicas, inode, losers).empty()) return;
@@ -66,24 +62,9 @@ void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& in
   replicas.forget(*inode);
 }
 
-void skip_reported_sync_errors(Group& group, GoodReplicas& replicas, Fd& fd) {
-  const SyncState* syncs = find_syncs(replicas, fd);
+Result<Void> take_sync_error(Group& group, Fd& fd) {
   OpenFd* open = group.open_fd(fd);
-  if (syncs && open && syncs->is_reported) open->sync_errors_seen = syncs->error_count;
-}
-
-Result<Void> take_sync_error(Group& group, GoodReplicas& replicas, Fd& fd) {
-  SyncState* syncs = find_syncs(replicas, fd);
-  if (!syncs) return Void{};
-  // An anonymous fd has no history, and counts as opened just now.
-  OpenFd* open = group.open_fd(fd);
-  if (open ? open->sync_errors_seen == syncs->error_count : syncs->is_reported) return Void{};
-  if (open) open->sync_errors_seen = syncs->error_count;
-  syncs->is_reported = true;
-  Error error = syncs->last_error;
-  error.detail = "too few bricks could sync earlier changes" +
-                 (error.detail.empty() ? "" : ": " + error.detail);
-  return std::unexpected(std::move(error));
+  return group.account(*fd.inode()).report(open ? &open->losses_seen : nullptr);
 }
 
 }  // namespace ashlar::replicate

@@ -25,9 +25,7 @@ ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr&
 /// prefer a replica on which it did not fail. cost  2 round trips. Suspends.
 void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                         ChildSet losers, const Error& error);
-/// Exempts a new fd from errors that were reported before it was opened.
-void skip_reported_sync_errors(Group& group, GoodReplicas& replicas, Fd& fd);
 /// Returns the error that `fd` has yet to report, if there is one, and counts it as reported.
-Result<Void> take_sync_error(Group& group, GoodReplicas& replicas, Fd& fd);
+Result<Void> take_sync_error(Group& group, Fd& fd);
 
 }  // namespace ashlar::replicate

@@ -5,9 +5,7 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "protocol/cluster/linkto_writes.h"
-#include "xlators/cluster/common/clone_support.h"
-#include "xlators/cluster/common/lost_writes.h"
+#include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
@@ -34,12 +32,8 @@ Result<typename F::Reply> Replicate::open(Call& call, F& op, std::int32_t flags,
     if (!lacking.empty()) return std::unexpected(answers[lacking.front()]->error());
   }
   typename F::Reply reply = std::move(**answers[opened.front()]);
-  std::array<FdPtr, children_max> fds;
-  fds[opened.front()] = std::move(reply.fd);
-  for (const std::size_t child : opened)
-    if (child != opened.front()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(inode, flags, call.pid, std::move(fds));
-  skip_reported_sync_errors(group_, replicas_, *reply.fd);
+  reply.fd =
+      group_.make_fd(inode, flags, call.pid, take_fds(answers, opened, opened.front(), reply));
   return reply;
 }
 
@@ -88,7 +82,6 @@ Result<Create::Reply> Replicate::fop(Call& call, Create& op) {
   Create request = op;
   request.flags &= ~O_TRUNC;
   TRY(Create::Reply reply, change(call, request));
-  skip_reported_sync_errors(group_, replicas_, *reply.fd);
   if ((op.flags & O_TRUNC) && !is_new_object(op, reply.stat)) {
     Ftruncate truncate{.fd = reply.fd};
     TRY(const Ftruncate::Reply truncated, change(call, truncate));
@@ -145,18 +138,7 @@ Result<Statfs::Reply> Replicate::fop(Call& call, Statfs& op) {
 
 /// cost  1 round trip. Suspends.
 Result<Ipc::Reply> Replicate::fop(Call& call, Ipc& op) {
-  if (clones::is_query(op)) return weakest_clone_support(group_, call, op);
-  if (lost_writes::is_query(op)) {
-    const InodePtr file = inodes().find(lost_writes::file_in(op));
-    const bool is_known = file && !take_sync_error(group_, replicas_, *Fd::anonymous(file, O_RDWR));
-    return report_lost_writes(group_, call, op, is_known);
-  }
-  Answers<Ipc> answers = group_.wind_all(group_.up(), call, op);
-  if (op.op == linkto_writes::support_ipc && !failed(answers).empty())
-    return std::move(*answers[failed(answers).front()]);
-  const ChildSet done = succeeded(answers);
-  if (done.empty()) return std::unexpected(most_relevant_error(answers));
-  return std::move(**answers[done.front()]);
+  return answer_ipc(group_, call, op, most_relevant_error<Answers<Ipc>>);
 }
 
 // --- Listing ------------------------------------------------------------------------------------

@@ -96,10 +96,6 @@ void Group::examine_answers(ChildSet working, ChildSet unusable, ChildSet lackin
     voter_->inquire();
 }
 
-MissedChanges* Group::missed_changes(Inode& inode) const {
-  return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
-}
-
 void Group::on_sync_without(ChildSet absent, const Fd& fd) {
   if (absent.empty()) return;
   SyncState& syncs = fd.inode()->slots().get_or_make<InodeState>(index()).syncs();

@@ -58,7 +58,6 @@ class Group : public ChildGroup {
   bool can_restore_from(ChildSet children) const override {
     return !(children - arbiters_).empty();
   }
-  MissedChanges* missed_changes(Inode& inode) const override;
   /// Call this when the children that have missed a sync are blamed. Until then heal can still
   /// choose one of them as its source, so each must go on reporting the changes that it has lost.
   void complete_sync(const Fd& fd);

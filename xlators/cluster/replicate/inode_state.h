@@ -39,9 +39,6 @@ struct Readable {
 struct SyncState {
   Mutex turn;     ///< Held by an fsync from its start until its failures are recorded.
   Mutex blaming;  ///< Held by blame_unless_last(), so that each call sees the blame of the others.
-  std::uint32_t error_count = 0;
-  Error last_error;
-  bool is_reported = true;  ///< Some fd has reported `last_error`.
   /// The children that were down during the last sync, and the group's generation at that time. See
   /// Group::complete_sync().
   ChildSet absent;
@@ -66,9 +63,8 @@ struct InodeState final : Slot {
   /// With a thin arbiter: the child that alone still has this unlinked file, or none. It is a
   /// quorum for the file, because the other child can never have it again.
   ChildSet sole_holder;
-  MissedChanges missed_changes;  ///< See ChildGroup::missed_changes().
-  bool waits_for_heal = false;   ///< In the queue of background heals.
-  bool is_split_brain = false;   ///< The result of the last background heal.
+  bool waits_for_heal = false;  ///< In the queue of background heals.
+  bool is_split_brain = false;  ///< The result of the last background heal.
 
   LockState& lock_state(ChangeType type) {
     auto& slot = lock_states_[static_cast<std::size_t>(type)];

@@ -53,7 +53,7 @@ Result<Fsync::Reply> Replicate::fop(Call& call, Fsync& op) {
   if (!may_sync_unlocked(call, inode)) return complete(transaction.run());
   Answers<Fsync> answers = group_.wind_all(group_.all(), call, op);
   if (!failed(answers).empty()) return complete(transaction.run_after(std::move(answers)));
-  TRY_VOID(take_sync_error(group_, replicas_, *keep));
+  TRY_VOID(take_sync_error(group_, *keep));
   return std::move(**answers[replicas_.choose(group_.all(), inode->gfid(), false)]);
 }
 
@@ -114,7 +114,7 @@ Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
     if (!is_enough())
       record_failed_sync(group_, replicas_, directory, losers, answers[losers.front()]->error());
   }
-  TRY_VOID(take_sync_error(group_, replicas_, *keep));
+  TRY_VOID(take_sync_error(group_, *keep));
   if (!is_enough()) return std::unexpected(shortfall(group_, answers));
   // If only sinks have synced the names, heal may remove them after a power loss of the source.
   if (done != group_.all()) {

@@ -1,6 +1,5 @@
 // Fops on file data. A read or write goes in parallel to every child that holds part of its range.
 #include <algorithm>
-#include <cstring>
 
 #include "protocol/append_keys.h"
 #include "protocol/quota/client_keys.h"
@@ -9,12 +8,6 @@
 
 namespace ashlar::stripe {
 namespace {
-
-IoBuf zeros(std::size_t size) {
-  IoBuf buffer = IoBuf::allocate(size);
-  std::memset(buffer.data(), 0, size);
-  return buffer;
-}
 
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
   return part.start >= file_size ? 0 : std::min(part.size, file_size - part.start);
@@ -93,10 +86,8 @@ Result<typename F::Reply> Stripe::open(Call& call, F& op, std::int32_t flags) {
   if (const ChildSet lost = failed(answers); !lost.empty())
     return std::move(*answers[lost.front()]);
   typename F::Reply reply = std::move(**answers[0]);
-  std::array<FdPtr, cluster::children_max> fds;
-  fds[0] = std::move(reply.fd);
-  for (const std::size_t child : others()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(op.loc.inode, flags, call.pid, std::move(fds));
+  reply.fd =
+      group_.make_fd(op.loc.inode, flags, call.pid, cluster::take_fds(answers, others(), 0, reply));
   return reply;
 }
 
@@ -192,7 +183,7 @@ Result<Read::Reply> Stripe::fop(Call& call, Read& op) {
     const std::uint64_t wanted = within(part, size);
     const Payload data = pieces[part.extent].data.slice(part.place, wanted);
     reply.data.append(data);
-    if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
+    if (data.size() < wanted) reply.data.append(cluster::zeros(wanted - data.size()));
   }
   return reply;
 }
@@ -331,7 +322,9 @@ Result<Answers<F>> Stripe::truncate_pieces(Call& call, const F& op, const FdPtr&
   const std::size_t last = state.layout.child_of(op.offset - 1);
   TRY(PrePostReply first, truncate(last));
   if (const auto synced = group_.wind(last, own, Fsync{.fd = fd}); !synced) {
-    if (cluster::is_disk_error(synced.error().code)) state.sync_error = synced.error();
+    // The bricks report the error only once, so the next fsync must repeat it.
+    if (cluster::is_disk_error(synced.error().code))
+      group_.account(*fd->inode()).owe_to_next_sync(synced.error());
     return std::unexpected(synced.error());
   }
   Answers<F> answers = group_.template ask_all<F>(group_.all() - ChildSet::of(last), truncate);

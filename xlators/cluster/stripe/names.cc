@@ -235,10 +235,8 @@ Result<Create::Reply> Stripe::fop(Call& caller, Create& op) {
   Create::Reply reply = std::move(**answers[0]);
   TRY(FileState* const state, update_state(call, reply.stat, first.xdata));
   if (state) state->stat = reply.stat;
-  std::array<FdPtr, cluster::children_max> fds;
-  fds[0] = std::move(reply.fd);
-  for (const std::size_t child : others()) fds[child] = std::move((*answers[child])->fd);
-  reply.fd = group_.make_fd(inodes().intern(reply.stat), first.flags, call.pid, std::move(fds));
+  reply.fd = group_.make_fd(inodes().intern(reply.stat), first.flags, call.pid,
+                            cluster::take_fds(answers, others(), 0, reply));
   reply.fd->set_flags(op.flags);
   return reply;
 }

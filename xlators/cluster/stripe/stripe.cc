@@ -15,8 +15,8 @@
 #include "protocol/inode_keys.h"
 #include "protocol/lock_keys.h"
 #include "protocol/quota_keys.h"
+#include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/common/location_xattrs.h"
-#include "xlators/cluster/common/lost_writes.h"
 #include "xlators/cluster/common/quota_move.h"
 
 namespace ashlar::stripe {
@@ -357,12 +357,7 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
   } else {
     if constexpr (std::same_as<F, Ipc>) {
       if (clones::is_query(op)) return clones::answer(clones::Support::none);
-      if (lost_writes::is_query(op)) {
-        const InodePtr file = inodes().find(lost_writes::file_in(op));
-        FileState* const known = file ? file->slots().get<FileState>(index()) : nullptr;
-        const bool has_error = known && std::exchange(known->sync_error, std::nullopt);
-        return cluster::report_lost_writes(group_, call, op, has_error);
-      }
+      if (lost_writes::is_query(op)) return cluster::report_lost_writes(group_, call, op);
     }
     if constexpr (std::same_as<F, Flush>)
       if (op.fd && !group_[0].is_up) group_.release_on_down_children(call, op);
@@ -379,9 +374,7 @@ Result<typename F::Reply> Stripe::every(Call& call, F& op) {
       return group_.wind_all(group_.all(), call, op);
     };
     TRY(Answers<F> answers, to_all());
-    if (std::same_as<F, Fsync> && state)
-      if (auto earlier = std::exchange(state->sync_error, std::nullopt))
-        return std::unexpected(*std::move(earlier));
+    if constexpr (std::same_as<F, Fsync>) TRY_VOID(group_.account(*op.fd->inode()).report());
     if (!*answers[0]) return std::move(*answers[0]);
     for (const std::size_t child : failed(answers)) {
       const Errno code = answers[child]->error().code;

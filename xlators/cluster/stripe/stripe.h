@@ -98,9 +98,6 @@ class Stripe final : public EveryFopXlator<Stripe> {
     bool may_be_new = false;
     /// The name and the length of every piece are known to be durable.
     bool are_pieces_synced = false;
-    /// The error of the sync in a truncation. The bricks report it only once, so the next fsync
-    /// repeats it.
-    std::optional<Error> sync_error;
     RecentWrites recent_writes;
     /// While writes are in progress: the attributes before them, or in the last reply to one.
     /// A concurrent stat does not change them, so the replies together show the whole growth.

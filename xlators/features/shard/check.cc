@@ -8,7 +8,6 @@
 #include <charconv>
 #include <map>
 
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lookup_keys.h"
 #include "protocol/names/trash_directory.h"
 #include "protocol/qos/pacer.h"
@@ -31,7 +30,6 @@ std::optional<std::pair<Gfid, std::uint64_t>> parse_shard_name(std::string_view 
 }  // namespace
 
 Result<Ipc::Reply> Shard::handle(Call& call, Ipc& op) {
-  if (op.op == unsynced::query_ipc) return report_unsynced(op);
   if (!fsck::is_for_shard(op.op)) return next(call, op);
   return ShardCheck(*this, store_, removals_, sizes_.domain(), call).serve(op);
 }

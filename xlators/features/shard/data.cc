@@ -1,6 +1,5 @@
 // Reads and writes. A range is split at block boundaries, and the parts are served in parallel.
 #include <algorithm>
-#include <cstring>
 #include <mutex>
 #include <shared_mutex>
 
@@ -18,12 +17,6 @@ namespace ashlar::shard {
 namespace {
 
 constexpr std::int32_t sync_flags = O_SYNC | O_DSYNC;
-
-IoBuf zeros(std::size_t size) {
-  IoBuf buffer = IoBuf::allocate(size);
-  std::memset(buffer.data(), 0, size);
-  return buffer;
-}
 
 /// The number of bytes of a part that lie within the file.
 std::uint64_t within(const Part& part, std::uint64_t file_size) {
@@ -108,7 +101,7 @@ Result<Read::Reply> Shard::handle(Call& call, Read& op) {
     const std::uint64_t wanted = within(segment.part, size);
     const Payload data = segment.data.slice(0, wanted);
     reply.data.append(data);
-    if (data.size() < wanted) reply.data.append(zeros(wanted - data.size()));
+    if (data.size() < wanted) reply.data.append(cluster::zeros(wanted - data.size()));
   }
   return reply;
 }
@@ -320,7 +313,7 @@ Result<Void> Shard::sync_unasked(Call& call, const File& file, const FdPtr& fd) 
   const Result<Fsync::Reply> synced = handle(call, sync);
   if (synced) return Void{};
   // The application may ignore the result of close, and rely on a later fsync.
-  if (synced.error() != Errno::notconn) file.state->unreported_loss = synced.error();
+  if (synced.error() != Errno::notconn) account(file).owe_to_next_sync(synced.error());
   return std::unexpected(synced.error());
 }
 

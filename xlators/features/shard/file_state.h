@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,6 +11,7 @@
 
 #include "core/inode.h"
 #include "core/sync.h"
+#include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/features/shard/format.h"
 
 namespace ashlar::shard {
@@ -68,19 +68,12 @@ struct Count {
   std::optional<Result<Void>> outcome;
 };
 
-/// A shard with writes that are not synced.
-struct WrittenShard {
-  InodePtr inode;  ///< Translators below record in it whether a brick has lost those writes.
-  std::uint64_t index = 0;
-  std::uint64_t truncations = 0;  ///< The file's count at the last write.
-  /// False if those writes have failed or lay beyond the end of the file. No data is lost then if
-  /// the shard is gone.
-  bool is_acknowledged = true;
-};
+using ledger::WrittenShard;
 
 /// The cached state of a sharded file. It is shared because a request may outlive the inode's slot.
 struct FileState {
-  explicit FileState(std::uint64_t bytes) : block_size(bytes) {}
+  FileState(std::uint64_t bytes, Inode& inode)
+      : block_size(bytes), unsynced(ledger::Ledger::of(inode).written_shards()) {}
 
   const std::uint64_t block_size;
   /// The attributes of the whole file, as last seen.
@@ -118,8 +111,8 @@ struct FileState {
   std::optional<std::int64_t> quota_room;
   /// Allocated blocks whose addition was refused. The next update includes them.
   std::int64_t refused_blocks = 0;
-  /// Shards written since the last fsync, by their gfids.
-  std::map<Gfid, WrittenShard> unsynced;
+  /// Shards written since the last fsync, by their gfids. They are part of the file's ledger.
+  const std::shared_ptr<ledger::WrittenShards> unsynced;
   /// Shards from this index on may have unsynced writes of which this client has no record.
   std::optional<std::uint64_t> unknown_from = 1;
   /// The value of Sizes::write_stamp unless another client has changed it since the last fsync.
@@ -133,12 +126,6 @@ struct FileState {
   /// Counts changes of the size and the reach, and the times of synchronous writes. They are
   /// durable when the two numbers are equal.
   std::uint64_t size_changes = 1, synced_size_changes = 0;
-  /// Counts detected losses of written data. Each open fd reports a loss once.
-  std::uint64_t losses = 0;
-  Errno last_loss = Errno::ok;
-  std::string last_loss_cause;
-  /// An earlier loss that a write or truncation has found. The next fsync on any fd reports it.
-  std::optional<Error> unreported_loss;
   Mutex syncing;
   Mutex syncing_attributes;  ///< Synchronous writes take it while they hold the other locks.
   /// The time of the last write that did not touch block 0, and whether block 0 has that mtime.
@@ -157,17 +144,12 @@ struct FileState {
     record_unsynced({.inode = shard, .index = index, .truncations = truncations});
   }
   void record_unsynced(const WrittenShard& shard) {
-    WrittenShard& known = unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
+    WrittenShard& known = unsynced->try_emplace(shard.inode->gfid(), shard).first->second;
     if (shard.is_acknowledged) known = shard;
     ++shard_changes;
   }
   void record_unknown_from(std::uint64_t index) {
     unknown_from = std::max<std::uint64_t>(1, std::min(index, unknown_from.value_or(index)));
-  }
-  void record_loss(Errno code, const std::string& cause = {}) {
-    ++losses;
-    last_loss = code;
-    last_loss_cause = cause.empty() ? "earlier writes to the file did not reach the disk" : cause;
   }
   /// Whether a change at `offset` could expose data that lies beyond the end of the file.
   bool may_expose_tail(std::uint64_t offset) const {

@@ -136,7 +136,8 @@ Dict Shard::with_sizes(const Dict& xdata) const {
 FdPtr Shard::for_callers(FdPtr fd, std::int32_t flags) const {
   FdPtr given = flags & O_APPEND ? FdPtr(new Fd(fd->inode(), flags, fd->pid())) : fd;
   OpenFile& open = given->slots().get_or_make<OpenFile>(index());
-  if (const FileStatePtr state = known(fd->gfid())) open.losses_seen = state->losses;
+  if (const auto* known = ledger::find_account(*fd->inode(), *this))
+    open.losses_seen = known->losses();
   if (given != fd) open.below = std::move(fd);
   return given;
 }

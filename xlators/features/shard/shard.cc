@@ -55,12 +55,11 @@ void Shard::fini() {
   sizes_.close();
   store_.clear();
   // Releasing an inode can change the table, so that is not done while it is traversed.
-  std::vector<FileStatePtr> states;
+  std::vector<ledger::WrittenShards> written;
   inodes().for_each([&](Inode& inode) {
-    if (const KnownFile* file = inode.slots().get<KnownFile>(index()); file && file->state)
-      states.push_back(file->state);
+    if (const auto* known = ledger::Ledger::find(inode); known && known->shards)
+      written.push_back(std::exchange(*known->shards, {}));
   });
-  for (const FileStatePtr& state : states) state->unsynced.clear();
 }
 
 void Shard::dump(StateDump& out) const {
@@ -131,7 +130,7 @@ Result<FileStatePtr> Shard::update_state(const Iatt& stat, const Dict& xattrs,
     return raise(Errno::io,
                  fmt::format("<gfid:{}> has damaged xattrs {}*; restore them on its brick",
                              stat.gfid.text(), own_prefix));
-  if (!file.state) file.state = std::make_shared<FileState>(*block_size);
+  if (!file.state) file.state = std::make_shared<FileState>(*block_size, *inode);
   FileState& state = *file.state;
   state.observe(stat);
   sizes_.observe(state, *sizes, asked);

@@ -59,8 +59,7 @@ class Shard final : public EveryFopXlator<Shard> {
   struct OpenFile final : Slot {
     /// For an O_APPEND fd, the child's fd without that flag; else null. See for_callers.
     FdPtr below;
-    /// The value of FileState::losses at the open or the last report.
-    std::uint64_t losses_seen = 0;
+    ledger::LossCount losses_seen = 0;
     bool has_locks = false;                   ///< POSIX locks, which are on block 0.
     bool syncs_at_close = false;              ///< See cluster::request_sync_at_close.
     std::optional<std::int64_t> sync_series;  ///< See sync_base.
@@ -179,10 +178,12 @@ class Shard final : public EveryFopXlator<Shard> {
 
   // sync.cc
   Result<Fsync::Reply> handle(Call& call, Fsync& op);
-  Ipc::Reply report_unsynced(const Ipc& op) const;
+  ledger::Account& account(const File& file) const {
+    return ledger::account_of(*file.inode, *this);
+  }
   Result<Void> sync_block(const Call& call, const File& file, const InodePtr& block,
                           bool is_data_only, const Dict& xdata = {});
-  static Result<Void> run_durable_step(const File& file, const std::function<Result<Void>()>& step);
+  Result<Void> run_durable_step(const File& file, const std::function<Result<Void>()>& step);
   Result<Void> sync_size(const Call& call, const File& file);
   Result<Void> sync_attributes(const Call& call, const File& file);
   Result<Void> sync_written(const Call& call, const File& file, const Fsync& op);

@@ -32,7 +32,7 @@ Result<std::int64_t> Shard::truncate_shards(const Call& call, const File& file, 
   invariant(size >= file.state->stat.size, "only data beyond the size of a file is removed");
   if (std::max(first, last) > 0 && file.state->truncations > 0)
     TRY_VOID(run_durable_step(file, [&] { return sync_size(call, file); }));
-  std::erase_if(file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
+  std::erase_if(*file.state->unsynced, [&](const auto& one) { return one.second.index > first; });
   TRY(const std::uint64_t freed, store_.remove(call, file.gfid(), first + 1, last,
                                                static_cast<std::uint64_t>(options_.deletion_rate)));
   const std::int64_t gained = -static_cast<std::int64_t>(freed);

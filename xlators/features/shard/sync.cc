@@ -9,7 +9,6 @@
 #include <shared_mutex>
 
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/sync_keys.h"
 #include "protocol/recovery_keys.h"
 #include "xlators/features/shard/shard.h"
@@ -19,6 +18,7 @@ namespace {
 
 /// The number of shards that one fsync syncs in parallel.
 constexpr std::size_t syncs_max = 16;
+constexpr const char* lost_writes_text = "earlier writes to the file did not reach the disk";
 
 /// Runs `sync` for every item, also after a failure, and returns the first error. Suspends
 template <class Item, class Sync>
@@ -80,8 +80,9 @@ Result<Void> Shard::sync_block(const Call& caller, const File& file, const Inode
   const Result<Fsync::Reply> synced = next(call, sync);
   if (synced) return Void{};
   const Errno code = synced.error().code;
+  const std::string& cause = synced.error().detail;
   if (code != Errno::notconn && code != Errno::canceled && !is_gone(code))
-    file.state->record_loss(code, synced.error().detail);
+    account(file).owe_to_open_fds(raise(code, cause.empty() ? lost_writes_text : cause).error());
   return std::unexpected(synced.error());
 }
 
@@ -93,7 +94,7 @@ Result<Void> Shard::run_durable_step(const File& file, const std::function<Resul
   for (int reports = 0;; ++reports) {
     Result<Void> done = step();
     if (done || !done.error().xdata.contains(recovery_keys::earlier_loss)) return done;
-    file.state->unreported_loss = done.error();
+    account(file).owe_to_next_sync(done.error());
     if (reports == reports_max) return done;
   }
 }
@@ -139,7 +140,7 @@ Result<Void> Shard::check_truncated(const Call& call, const File& file, const Wr
   log_.error(
       "<gfid:{}>: shard {} is gone with writes that were not synced; did a brick lose power?",
       file.gfid().text(), shard.index);
-  state.record_loss(Errno::io);
+  account(file).owe_to_open_fds(raise(Errno::io, lost_writes_text).error());
   return Void{};
 }
 
@@ -157,7 +158,8 @@ Result<Void> Shard::sync_written(const Call& call, const File& file, const Fsync
                              .truncations = state.truncations,
                              .is_acknowledged = false});
   std::vector<WrittenShard> written;
-  for (auto& [gfid, shard] : std::exchange(state.unsynced, {})) written.push_back(std::move(shard));
+  for (auto& [gfid, shard] : std::exchange(*state.unsynced, {}))
+    written.push_back(std::move(shard));
   return sync_each(written, [&](const WrittenShard& shard) {
     Dict xdata;
     if (const auto series = op.xdata.get_int(sync_keys::series))
@@ -166,7 +168,7 @@ Result<Void> Shard::sync_written(const Call& call, const File& file, const Fsync
     Result<Void> synced = sync_block(call, file, shard.inode, op.datasync, xdata);
     if (!synced && is_gone(synced.error())) synced = check_truncated(call, file, shard);
     if (synced) return synced;
-    WrittenShard& known = state.unsynced.try_emplace(shard.inode->gfid(), shard).first->second;
+    WrittenShard& known = state.unsynced->try_emplace(shard.inode->gfid(), shard).first->second;
     if (!known.is_acknowledged) known = shard;
     return synced;
   });
@@ -203,7 +205,7 @@ bool Shard::announce_writes(const InodePtr& inode, const FileStatePtr& state) {
   const Shield shield;
   const std::lock_guard turn(state->syncing);
   const std::uint64_t changes = state->shard_changes;
-  if (state->unsynced.empty()) state->announced_changes = changes;
+  if (state->unsynced->empty()) state->announced_changes = changes;
   if (state->announced_changes == changes) return true;
   const File file{.inode = inode, .fd = Fd::anonymous(inode, O_RDWR), .state = state};
   const std::uint64_t step = 1 + (lane().random() >> 44U);
@@ -235,16 +237,6 @@ Result<Void> Shard::compare_write_stamp(const Call& call, const File& file, cons
   state.stamp_compared_at = sent;
   state.stamp_series = op.xdata.get_int(sync_keys::series);
   return Void{};
-}
-
-/// Answers unsynced::query_ipc.
-Ipc::Reply Shard::report_unsynced(const Ipc& op) const {
-  std::string list;
-  if (const FileStatePtr state = known(unsynced::file_in(op)))
-    for (const auto& [gfid, shard] : state->unsynced) list += gfid.text();
-  Ipc::Reply reply;
-  reply.xdata.set_bytes(unsynced::shards_key, std::move(list));
-  return reply;
 }
 
 /// Syncs block 0 through the caller's fd. Suspends; cost 0 or 1 round trip
@@ -314,16 +306,12 @@ Result<Fsync::Reply> Shard::sync_for_all_clients(const Call& call, const File& f
 Result<Fsync::Reply> Shard::handle(Call& call, Fsync& op) {
   TRY(const File file, file_of(call, op.fd));
   if (!file.state) return pass(call, op);
-  FileState& state = *file.state;
-  std::lock_guard turn(state.syncing);  // a second caller waits for the shards that the first took
-  std::uint64_t losses_before = state.losses;
+  std::lock_guard turn(file.state->syncing);  // a second caller waits for the first one's shards
+  ledger::LossCount before = account(file).losses();  // an anonymous fd counts as opened just now
   Result<Fsync::Reply> reply = sync_for_all_clients(call, file, op);
-  if (!op.fd->is_anonymous())
-    losses_before =
-        std::exchange(op.fd->slots().get_or_make<OpenFile>(index()).losses_seen, state.losses);
-  if (auto loss = std::exchange(state.unreported_loss, std::nullopt))
-    return std::unexpected(*std::move(loss));
-  if (losses_before != state.losses) return raise(state.last_loss, state.last_loss_cause);
+  TRY_VOID(account(file).report(op.fd->is_anonymous()
+                                    ? &before
+                                    : &op.fd->slots().get_or_make<OpenFile>(index()).losses_seen));
   return reply;
 }
 

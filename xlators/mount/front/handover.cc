@@ -1,4 +1,4 @@
-// Reopens files and transfers POSIX locks on the new graph during a graph switch.
+// Reopens files on the new graph during a graph switch, and transfers POSIX locks and ledgers.
 #include "xlators/mount/front/handover.h"
 
 #include <fcntl.h>
@@ -8,14 +8,17 @@
 
 #include "core/check.h"
 #include "protocol/caller_flags.h"
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"
 #include "protocol/mount/lock_resume.h"
 #include "protocol/mount/unwritten.h"
+#include "xlators/cluster/common/sync_ledger.h"
 
 namespace ashlar::front {
 namespace {
+
+using ledger::Account;
+using ledger::Ledger;
 
 /// The xdata key that identifies the last FSYNC of a file on the old graph.
 constexpr std::string_view last_fsync = "last-fsync";
@@ -41,6 +44,77 @@ Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::
   }
   TRY_VOID(graph.top().fop(call, lk));
   return Void{};
+}
+
+/// For each translator of `graph`, by Xlator::index(): the one with its name in `other`, or null.
+std::vector<Xlator*> namesakes(const Graph& graph, const Graph& other) {
+  std::vector<Xlator*> found;
+  for (const auto& xlator : graph.xlators()) found.push_back(other.find(xlator->name()));
+  return found;
+}
+
+/// Returns null unless the parent of `brick` is a replica set or a disperse set.
+const Xlator* set_of(const Xlator& brick) {
+  for (const Xlator* parent : brick.parents())
+    if (parent->type() == "cluster/replicate" || parent->type() == "cluster/disperse")
+      return parent;
+  return nullptr;
+}
+
+bool has_missed(const Xlator& brick, Inode& inode) {
+  const Xlator* const set = set_of(brick);
+  const Account* const account = set ? ledger::find_account(inode, *set) : nullptr;
+  if (!account) return false;
+  const auto position = std::ranges::find(set->children(), &brick) - set->children().begin();
+  return account->missed.children().contains(static_cast<std::size_t>(position));
+}
+
+/// The translator that reports a known loss of `keeper` in the next graph, or null. If `keeper` has
+/// left the volume, its parent does so, unless another brick may have the changes.
+const Xlator* reporter_for(const Xlator& keeper, const std::vector<Xlator*>& heirs, Inode& inode) {
+  if (heirs[keeper.index()] || keeper.parents().empty()) return heirs[keeper.index()];
+  const Xlator& parent = *keeper.parents().front();
+  for (const Xlator* other : parent.children())
+    if (keeper.children().empty() && other != &keeper && !has_missed(*other, inode)) return nullptr;
+  return reporter_for(parent, heirs, inode);
+}
+
+void take_over_accounts(const Graph& from, const std::vector<Xlator*>& heirs,
+                        const std::vector<Xlator*>& predecessors, Inode& old, Inode& inode) {
+  const Nanos now = from.lane().now();
+  for (const auto& [index, account] : Ledger::of(old).accounts) {
+    const Xlator& keeper = *from.xlators()[index];
+    if (const Xlator* reporter = account.due_loss() ? reporter_for(keeper, heirs, old) : nullptr)
+      ledger::account_of(inode, *reporter).owe_to_next_sync(*account.due_loss());
+    if (!heirs[index]) continue;
+    const auto* brick = dynamic_cast<const ledger::Brick*>(&keeper);
+    const Nanos outage = brick ? now - std::min(now, brick->lost_at()) : Nanos(0);
+    ledger::account_of(inode, *heirs[index]).take_over_changes(account, outage);
+    // A new brick has missed all changes, and its heal may copy from a brick that has lost them.
+    const Xlator* const set = brick ? set_of(*heirs[index]) : heirs[index];
+    for (std::size_t child = 0; set && child < set->children().size(); ++child) {
+      const Xlator& member = *set->children()[child];
+      const Xlator* const before = predecessors[member.index()];
+      if (set_of(member) && (!before || has_missed(*before, old)))
+        ledger::account_of(inode, *set).missed.add(ledger::ChildSet::of(child));
+    }
+  }
+}
+
+/// Whether an unreachable brick has unsynced changes whose loss `next` could not notice.
+/// A brick that has left the volume does not count, because migration has synced its files.
+bool has_untraceable_changes(Inode& file, const Graph& from, const Graph& next) {
+  const Ledger& known = Ledger::of(file);
+  for (const auto& [index, account] : known.accounts) {
+    const Xlator& keeper = *from.xlators()[index];
+    const auto* brick = dynamic_cast<const ledger::Brick*>(&keeper);
+    if (brick && !brick->reveals_crashes() && account.has_cached_changes(brick->lost_at()) &&
+        next.find(keeper.name()))
+      return true;
+  }
+  return known.shards && std::ranges::any_of(*known.shards, [&](const auto& shard) {
+           return has_untraceable_changes(*shard.second.inode, from, next);
+         });
 }
 
 }  // namespace
@@ -105,14 +179,33 @@ void keep_failed_changes(Graph& graph, SyncErrors& sync_errors) {
   const Shield shield;
   const std::string cause = "a change that was acknowledged earlier has failed";
   for (const std::unique_ptr<Xlator>& xlator : graph.xlators()) {
-    if (xlator->type() != "performance/delegations") continue;
-    Call call;
-    Ipc op = failed_changes::request();
-    const Result<Ipc::Reply> reply = xlator->fop(call, op);
-    check(reply.has_value(), "only a cancellation fails the request, and the fiber is shielded");
-    for (const failed_changes::Failure& one : failed_changes::failures_in(*reply))
-      sync_errors.record(one.object, one.code, cause);
+    auto* const keeper = dynamic_cast<failed_changes::Keeper*>(xlator.get());
+    if (!keeper) continue;
+    const auto failures = keeper->take_failures();
+    check(failures.has_value(), "only a cancellation fails the call, and the fiber is shielded");
+    for (const auto& [object, code] : *failures) sync_errors.record(object, code, cause);
   }
+}
+
+void take_over_ledgers(Graph& from, Graph& next) {
+  const NoSuspend here;
+  const std::vector<Xlator*> heirs = namesakes(from, next), predecessors = namesakes(next, from);
+  const bool has_shards = std::ranges::count(next.spec(), "features/shard", &XlatorSpec::type) > 0;
+  std::vector<InodePtr> kept;  // the table could drop a shard before its file refers to it
+  from.inodes().for_each([&](Inode& old) {
+    const Ledger* const known = Ledger::find(old);
+    if (!known || known->is_settled()) return;
+    Inode& inode = *kept.emplace_back(next.inodes().intern(old.gfid(), old.type()));
+    take_over_accounts(from, heirs, predecessors, old, inode);
+    if (!has_shards || !known->shards) return;
+    for (auto [gfid, shard] : *known->shards) {
+      shard.inode = next.inodes().intern(gfid, S_IFREG);
+      Ledger::of(inode).written_shards()->try_emplace(gfid, shard);
+    }
+  });
+  for (const auto& old : from.xlators())
+    if (auto* heir = dynamic_cast<ledger::Heir*>(heirs[old->index()]))
+      if (heirs[old->index()]->type() == old->type()) heir->take_over(*old);
 }
 
 Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd) {
@@ -174,8 +267,8 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
   return fd;
 }
 
-/// An unreachable brick matters only if it lacks acknowledged writes, or has not synced them. The
-/// next graph would not notice that the brick has lost those.
+/// An unreachable brick matters only if it lacks acknowledged writes, or has not synced them and
+/// the next graph would not notice their loss.
 void Handover::sync(const FdPtr& old) {
   const Gfid file = old->gfid();
   const bool had_changes = has_unwritten_changes(from_, file);
@@ -188,23 +281,9 @@ void Handover::sync(const FdPtr& old) {
     sync_errors_.record(file, error.code, error.detail);
   else if (had_changes)
     sync_errors_.record(file, Errno::io);
-  else if (has_changes_at_risk(file))
+  else if (has_untraceable_changes(*old->inode(), from_, next_))
     sync_errors_.record(file, Errno::io,
                         "a brick with unsynced writes was unreachable during a graph switch");
-}
-
-/// A brick that has left the volume does not count, because migration has synced its files.
-bool Handover::has_changes_at_risk(const Gfid& file) const {
-  const NoSuspend here;
-  std::vector<Gfid> parts = {file};
-  for (const std::unique_ptr<Xlator>& xlator : from_.xlators())
-    std::ranges::copy(unsynced::shards_of(*xlator, file), std::back_inserter(parts));
-  return std::ranges::any_of(from_.xlators(), [&](const std::unique_ptr<Xlator>& brick) {
-    const auto is_at_risk = [&](const Gfid& part) {
-      return unsynced::fate_on(*brick, part) == unsynced::Fate::at_risk;
-    };
-    return std::ranges::any_of(parts, is_at_risk) && next_.find(brick->name()) != nullptr;
-  });
 }
 
 /// After the bricks have moved the locks, each is released on the old graph and requested on the

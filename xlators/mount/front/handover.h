@@ -52,6 +52,10 @@ void move_locks_to(Graph& graph, const FdPtr& fd, const std::string& lockinfo, c
 Result<Void> reclaim_lock(Graph& graph, const FdPtr& fd, const LockRecord& record,
                           bool follows_crash = false);
 
+/// Gives `next` all that `from` owes to later syncs, also for closed files. Call it once, after the
+/// open files have moved. cost  linear in the number of cached inodes
+void take_over_ledgers(Graph& from, Graph& next);
+
 /// Transfers open files from one graph to the next.
 class Handover {
  public:
@@ -73,7 +77,6 @@ class Handover {
 
  private:
   void sync(const FdPtr& old);
-  bool has_changes_at_risk(const Gfid& file) const;
   Result<Void> move_locks(const FdPtr& old, const FdPtr& fd, const std::vector<LockRecord>& locks);
 
   Graph& from_;

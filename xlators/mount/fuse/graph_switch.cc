@@ -80,6 +80,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
     });
   }
   open.clear();
+  front::take_over_ledgers(from, next);
   front::keep_failed_changes(from, sync_errors_);
   std::unique_ptr<GraphUse> old = std::move(graph_);
   graph_ = std::make_unique<GraphUse>();

@@ -286,18 +286,15 @@ Result<Void> ChangeLog::take_error(const Inode& object) {
   return outcome;
 }
 
-/// Only failures count as unwritten: a mount that logs changes is not resumed after a crash.
-Result<Ipc::Reply> ChangeLog::answer_query(const Ipc& op) {
-  if (!op.xdata.contains(failed_changes::key))
-    return unwritten::reply(!find_error(unwritten::file_in(op)));
+Result<failed_changes::Failures> ChangeLog::take_failures() {
   TRY_VOID(drain(end()));
-  std::vector<failed_changes::Failure> failures;
-  for (const auto& [object, code] : std::exchange(errors_, {})) failures.push_back({object, code});
+  failed_changes::Failures failures;
+  for (const auto& [object, code] : std::exchange(errors_, {})) failures.emplace_back(object, code);
   if (std::exchange(has_lost_errors_, false))
-    failures.push_back({failed_changes::every_file(), any_error_});
+    failures.emplace_back(failed_changes::every_file(), any_error_);
   if (any_error_ != Errno::ok)
-    failures.push_back({failed_changes::any_directory(), std::exchange(any_error_, Errno::ok)});
-  return failed_changes::reply(failures);
+    failures.emplace_back(failed_changes::any_directory(), std::exchange(any_error_, Errno::ok));
+  return failures;
 }
 
 void ChangeLog::dump(StateDump& out) const {

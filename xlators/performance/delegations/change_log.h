@@ -77,9 +77,10 @@ class ChangeLog {
   Result<Void> take_error(const Inode& object);
   /// The same for a file, without clearing the error.
   Result<Void> find_error(const Gfid& file) const;
-  /// Answers a request with unwritten::query_ipc. Suspends only for failed_changes::request().
-  /// errors  canceled
-  Result<Ipc::Reply> answer_query(const Ipc& op);
+  /// Only failures count as unwritten: a mount that logs changes is not resumed after a crash.
+  bool has_unwritten(const Gfid& file) const { return !find_error(file); }
+  /// See failed_changes::Keeper. errors  canceled
+  Result<failed_changes::Failures> take_failures();
 
   void dump(StateDump& out) const;
 

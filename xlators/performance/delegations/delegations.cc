@@ -59,7 +59,9 @@ bool is_plain(const Call& call, const F& op) {
 
 }  // namespace
 
-class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public ChangeForwarder {
+class ClientDelegations final : public EveryFopXlator<ClientDelegations>,
+                                public ChangeForwarder,
+                                public failed_changes::Keeper {
  public:
   struct Options {
     std::string mode = "read";
@@ -83,10 +85,13 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>, public
     apply(options);
   }
 
+  Result<failed_changes::Failures> take_failures() override { return changes_.take_failures(); }
+
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Ipc>)
-      if (op.op == unwritten::query_ipc) return changes_.answer_query(op);
+      if (op.op == unwritten::query_ipc)
+        return unwritten::reply(changes_.has_unwritten(unwritten::file_in(op)));
     if constexpr (Loggable<F>)
       if (directories_.mode() == Mode::write && !call.is_internal() && target_inode(op))
         if (auto answer = local_changes_.apply(call, op)) return *std::move(answer);

@@ -41,7 +41,9 @@ class CallbackProgram final : public Program {
 /// Place    leaf of a client graph.
 /// Promise  every request is answered or fails with ENOTCONN. After a lost connection a request is
 ///          resent only if that is safe (docs/internals/reconnect.md).
-class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs4::FdNumbers {
+class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
+                             public ledger::Brick,
+                             private glfs4::FdNumbers {
  public:
   using Options = client::Options;
   ProtocolClient(Setup setup, Options options);
@@ -53,6 +55,11 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void fini() override;
   Result<Void> reconfigure(const OptionMap& options) override;
   void dump(StateDump& out) const override;
+  void take_over(Xlator& old) override {
+    unsynced_.take_over(static_cast<ProtocolClient&>(old).unsynced_);
+  }
+  bool reveals_crashes() const override { return !boot_id_.empty(); }
+  Nanos lost_at() const override { return session_ && session_->is_open() ? never : lost_at_; }
 
   /// cost  1 round trip
   template <class F>
@@ -115,6 +122,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   template <class F>
   Result<Void> finish(const ConnectionPtr& connection, Call& call, F& op, typename F::Reply& reply,
                       std::int64_t number);
+  FdPtr make_fd(const ConnectionPtr& connection, InodePtr inode, std::int32_t flags, bool is_dir,
+                std::int32_t pid, std::int64_t number);
   template <class F>
   Result<Void> open_fds(const F& op);
   template <class F>
@@ -140,12 +149,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
                                                              Call& call, F& op);
   Result<Lookup::Reply> lookup_name(const ConnectionPtr& connection, Call& call, const Loc& loc);
 
-  // remote files, files.cc
+  // files.cc, on which the lock delegations build
   RemoteFd* remote(Fd& fd) const;
   RemoteFdPtr remote_shared(Fd& fd) const;
-  FdPtr make_fd(const ConnectionPtr& connection, InodePtr inode, std::int32_t flags, bool is_dir,
-                std::int32_t pid, std::int64_t number);
-  void release(RemoteFd& fd);
+  void release(RemoteFd& fd, bool ends_delegation);
   Result<Void> ensure_open(const FdPtr& fd);
   Result<Void> reopen(const ConnectionPtr& connection, const RemoteFdPtr& fd);
   Result<Void> reclaim_locks(const ConnectionPtr& connection, RemoteFd& fd);
@@ -161,6 +168,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   void record_lock(const Call& call, const Lk& op, std::optional<std::int64_t> receipt);
   void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
+  ledger::Account& account(Inode& inode) const { return ledger::account_of(inode, *this); }
   void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
   bool may_have_locks(const Fd& fd) const {
     const auto* known = fd.inode()->slots().get<RemoteInode>(index());
@@ -205,6 +213,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>, private glfs
   Result<Void> accept_answer(const msg::SetvolumeReply& reply);
   void went_up(Connection& connection);
   void went_down(const Error& reason);
+  void end_session();
   bool attempt_failed(const Error& error);
   void set_child_up(bool is_up);
   Nanos reconnect_wait() const;

@@ -325,6 +325,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
   reopen_all(session_);
+  lock_delegations_.return_lost(connection);
   if (reports_reopening_)
     connection.post_message(msg::programs::handshake, msg::set_lk_ver, msg::SetLkVerRequest{});
   return check_may_connect();
@@ -426,6 +427,13 @@ void ProtocolClient::went_up(Connection& connection) {
   if (child_is_up_) notify_parents(ChildUp{});
 }
 
+void ProtocolClient::end_session() {
+  session_ = {};
+  counts_.disconnected();
+  lock_delegations_.recall_all();
+  forget_numbers();
+}
+
 /// While requests wait for a reconnect, the parents see the brick as slow rather than down.
 void ProtocolClient::went_down(const Error& reason) {
   lost_at_ = lane().now();
@@ -434,9 +442,7 @@ void ProtocolClient::went_down(const Error& reason) {
       reason == Errno::timedout ? lost_at_ - session_->last_heard() : session_->silence();
   why_lost_ = describe(reason);
   lag_.record_disconnect();
-  session_ = {};
-  counts_.disconnected();
-  forget_numbers();
+  end_session();
   if (is_stopping_) return;
   log_.warning("disconnected from {}: {}", options_.remote_subvolume, describe(reason));
   const Nanos wait = wait_after(silence_at_loss_);
@@ -457,9 +463,7 @@ bool ProtocolClient::attempt_failed(const Error& error) {
   lag_.record_disconnect();
   // The connection may have failed while files were being reopened. The next one assigns new fd
   // numbers.
-  session_ = {};
-  counts_.disconnected();
-  forget_numbers();
+  end_session();
   // Keep retrying: the certificate may be renewed on either host.
   if (error == Errno::acces && error.origin == "tls") {
     if (why_lost_ != before)

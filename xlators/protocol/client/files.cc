@@ -1,7 +1,5 @@
 // Tracks the files that are open on the brick, and reopens them after a reconnect
 // (docs/internals/reconnect.md).
-#include <fcntl.h>
-
 #include <algorithm>
 #include <mutex>
 
@@ -15,15 +13,8 @@ namespace ashlar::client {
 namespace {
 
 constexpr std::uint32_t proc_release = 41, proc_releasedir = 42;
-constexpr std::int32_t flags_of_first_open = O_CREAT | O_EXCL | O_TRUNC;
 /// The maximum number of concurrent reopens.
 constexpr std::size_t reopens_max = 32;
-
-/// For requests that name objects by gfid only.
-class NoNumbers final : public glfs4::FdNumbers {
- public:
-  std::int64_t number(Fd&) override { return glfs4::no_fd; }
-};
 
 /// For requests about one remote file.
 class OneNumber final : public glfs4::FdNumbers {
@@ -65,30 +56,9 @@ std::int64_t ProtocolClient::number(Fd& fd) {
   return known ? known->number : glfs4::anonymous_fd;
 }
 
-FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, std::int32_t flags,
-                              bool is_dir, std::int32_t pid, std::int64_t number) {
-  auto remote = std::make_shared<RemoteFd>();
-  remote->gfid = inode->gfid();
-  remote->is_dir = is_dir;
-  remote->pid = pid;
-  remote->flags = flags & ~flags_of_first_open;
-  // The connection may have been lost between the reply and now.
-  if (connection == session_ && connection->is_open()) remote->number = number;
-  if (remote_fds_.size() >= 64 && remote_fds_.size() == remote_fds_.capacity())
-    std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
-  remote_fds_.push_back(remote);
-  FdPtr fd(new Fd(std::move(inode), flags, pid));
-  fd->slots().put(index(), std::make_unique<RemoteFdSlot>(
-                               std::move(remote), [this](RemoteFd& gone) { release(gone); }));
-  return fd;
-}
-
 /// Sends RELEASE without waiting for the reply, because it runs in a destructor.
-void ProtocolClient::release(RemoteFd& fd) {
-  fd.is_closed = true;
-  const bool ends_delegation = lock_delegations_.contains(fd.gfid);
-  if (!lock_delegations_.end_delegation_of(fd) || fd.number < 0 || !session_ || fd.stays_open)
-    return;
+void ProtocolClient::release(RemoteFd& fd, bool ends_delegation) {
+  if (fd.number < 0 || !session_ || fd.stays_open) return;
   Connection& connection = *session_;
   XdrWriter out = connection.begin_call(msg::programs::glfs4,
                                         fd.is_dir ? proc_releasedir : proc_release, Call{});
@@ -103,7 +73,6 @@ void ProtocolClient::release(RemoteFd& fd) {
 }
 
 void ProtocolClient::forget_numbers() {
-  lock_delegations_.recall_all();
   std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
   for (const auto& weak : remote_fds_)
     if (const RemoteFdPtr fd = weak.lock()) {
@@ -145,17 +114,14 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   }
   const Loc loc = Loc::of(inodes().intern(fd->gfid));
   const Call own = caller_flags::for_housekeeping({.pid = fd->pid});  // the open was checked
-  NoNumbers numbers;
+  OneNumber numbers(glfs4::no_fd);  // the request names the object by its gfid
   std::int64_t number = glfs4::no_fd;
-  Result<Void> opened = Void{};
-  if (fd->is_dir) {
-    if (auto reply = ask_brick(*connection, own, Opendir{.loc = loc}, numbers, number); !reply)
-      opened = std::unexpected(reply.error());
-  } else {
-    const Open open{.loc = loc, .flags = fd->flags};
-    if (auto reply = ask_brick(*connection, own, open, numbers, number); !reply)
-      opened = std::unexpected(reply.error());
-  }
+  const auto open = [&](const auto& op) -> Result<Void> {
+    TRY_VOID(ask_brick(*connection, own, op, numbers, number));
+    return Void{};
+  };
+  Result<Void> opened =
+      fd->is_dir ? open(Opendir{.loc = loc}) : open(Open{.loc = loc, .flags = fd->flags});
   if (!connection->is_open()) return raise(Errno::notconn);
   if (!opened) {
     const Errno code = opened.error().code;
@@ -171,7 +137,7 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
   fd->reopen_error = Errno::ok;
   fd->number = number;
   if (!fd->is_closed) return reclaim_locks(connection, *fd);
-  release(*fd);  // it was closed meanwhile
+  release(*fd, false);  // it was closed meanwhile
   return raise(Errno::badfd);
 }
 
@@ -223,7 +189,6 @@ void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
     });
   }
   nursery.join();
-  lock_delegations_.return_lost(*connection);
   std::vector<RemoteFdPtr> locked, others;
   for (const RemoteFdPtr& fd : open)
     if (!fd->is_dir || !fd->locks.empty()) (fd->locks.empty() ? others : locked).push_back(fd);

@@ -8,7 +8,6 @@
 #include "protocol/cluster/locations.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/cluster/shard_sizes.h"
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/compound/file_end.h"
 #include "protocol/compound_keys.h"
 #include "protocol/entry_keys.h"
@@ -177,9 +176,6 @@ Result<typename F::Reply> ProtocolClient::dispatch(Call& call, F& op) {
 Result<Ipc::Reply> ProtocolClient::dispatch(Call& call, Ipc& op) {
   if (op.op == mapped_writes::hold_ipc || op.op == mapped_writes::release_ipc)
     return lock_delegations_.hold_for_mapped_writes(op);
-  if (op.op == unsynced::query_ipc) return unsynced_.report_fate(op);
-  if (op.op == lost_writes::known_crash_ipc) return unsynced_.report_known_crash(op);
-  if (op.op == lost_writes::synced_elsewhere_ipc) return unsynced_.record_sync_elsewhere(op);
   if (op.op == lag::leave_ipc) return lag_.leave_brick();
   if (op.op == lag::return_ipc) return lag_.return_to_brick();
   if (op.op == recovery_keys::trim_recent_ipc) counts_.renew();
@@ -218,7 +214,7 @@ Result<Fsetxattr::Reply> ProtocolClient::dispatch(Call& call, Fsetxattr& op) {
 }
 
 Result<Fxattrop::Reply> ProtocolClient::dispatch(Call& call, Fxattrop& op) {
-  // Closing the file on the brick may end a delegation, which only release() prepares for.
+  // Closing the file on the brick may end a delegation, which only close() prepares for.
   if (lock_delegations_.contains(op.fd->gfid())) op.xdata.erase(compound_keys::then_release);
   return deliver(call, op);
 }
@@ -288,7 +284,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (std::same_as<F, Read>)
       if (auto reply = read_locally(call, op)) return *std::move(reply);
     [[maybe_unused]] std::uint64_t changes = 0;
-    if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = unsynced_.change_count(*op.fd->inode());
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>) changes = account(*op.fd->inode()).changes();
     const std::optional<std::int64_t> number = is_logged(op) ? claim.begin_attempt() : std::nullopt;
     if (number) op.xdata.set_int(request_log::number, *number);
     Result<typename F::Reply> outcome = exchange_tracked(connection, call, op);
@@ -535,6 +531,26 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
       notify_parents(CacheInvalidation{.xdata = std::move(decision)});
   count_unsynced_change(op);
   return Void{};
+}
+
+FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, std::int32_t flags,
+                              bool is_dir, std::int32_t pid, std::int64_t number) {
+  auto remote = std::make_shared<RemoteFd>();
+  remote->gfid = inode->gfid();
+  remote->is_dir = is_dir;
+  remote->pid = pid;
+  if (const auto* known = ledger::find_account(*inode, *this))
+    remote->losses_seen = known->losses();
+  remote->flags = flags & ~(O_CREAT | O_EXCL | O_TRUNC);
+  // The connection may have been lost between the reply and now.
+  if (connection == session_ && connection->is_open()) remote->number = number;
+  if (remote_fds_.size() >= 64 && remote_fds_.size() == remote_fds_.capacity())
+    std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
+  remote_fds_.push_back(remote);
+  FdPtr fd(new Fd(std::move(inode), flags, pid));
+  const auto close = [this](RemoteFd& gone) { lock_delegations_.close(gone); };
+  fd->slots().put(index(), std::make_unique<RemoteFdSlot>(std::move(remote), close));
+  return fd;
 }
 
 /// Counts an acknowledged change that is not durable yet.

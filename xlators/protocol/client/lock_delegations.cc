@@ -257,7 +257,7 @@ void LockDelegations::hold_until_due(const LockDelegationPtr& held) {
                                     "cannot send delegated locks: " + describe(returned.error())));
   }
   end_delegation(*held);
-  if (held->fd->is_closed) client_.release(*held->fd);
+  if (held->fd->is_closed) close(*held->fd);
 }
 
 /// The locks that the client has granted may have guarded changes that only the kernel has, so no
@@ -317,17 +317,17 @@ void LockDelegations::end_delegation(LockDelegation& held) {
   by_file_.erase(held.fd->gfid);
 }
 
-bool LockDelegations::end_delegation_of(RemoteFd& fd) {
+void LockDelegations::close(RemoteFd& fd) {
+  fd.is_closed = true;
   const auto found = by_file_.find(fd.gfid);
-  if (found == by_file_.end() || found->second->fd.get() != &fd) return true;
-  const LockDelegationPtr held = found->second;
-  if (!held->may_grant(client_.lane()) || fd.stays_open ||
-      count_locks(client_.fds_of(fd.gfid)) > 0) {
-    held->recall();
-    return false;
+  const LockDelegationPtr held = found != by_file_.end() ? found->second : nullptr;
+  if (held && held->fd.get() == &fd) {
+    if (!held->may_grant(client_.lane()) || fd.stays_open ||
+        count_locks(client_.fds_of(fd.gfid)) > 0)
+      return held->recall();  // hold_until_due() calls this function again
+    end_delegation(*held);
   }
-  end_delegation(*held);
-  return true;
+  client_.release(fd, held != nullptr);
 }
 
 void LockDelegations::recall(const Gfid& file) {

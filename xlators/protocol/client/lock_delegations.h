@@ -35,9 +35,9 @@ class LockDelegations {
   /// Answers mapped_writes::hold_ipc and mapped_writes::release_ipc.
   Ipc::Reply hold_for_mapped_writes(const Ipc& op);
 
-  /// Ends a delegation that was requested through `fd`, which is being closed. Returns false if the
-  /// fd must stay open on the brick until then; ProtocolClient::release() is called again.
-  bool end_delegation_of(RemoteFd& fd);
+  /// Closes `fd`. If a delegation was requested through it, it stays open on the brick until that
+  /// has ended.
+  void close(RemoteFd& fd);
   /// These start the return, and do not wait for it.
   void recall(const Gfid& file);
   void recall_all();

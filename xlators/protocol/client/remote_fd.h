@@ -11,9 +11,9 @@
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
 #include "rpc/codec/glfs4.h"
+#include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/protocol/client/last_sync.h"
 #include "xlators/protocol/client/local_reader.h"
-#include "xlators/protocol/client/unsynced.h"
 
 namespace ashlar::client {
 
@@ -21,7 +21,7 @@ namespace ashlar::client {
 struct RemoteInode final : Slot {
   /// A POSIX lock was once requested: closing one of its files may end locks.
   bool was_locked = false;
-  UnsyncedChanges::OfInode unsynced;
+  std::uint64_t sync_receipt = 0;       ///< See lost_writes::receipt_key; 0 if none is in use.
   std::shared_ptr<LastSync> last_sync;  ///< Null unless it may spare another sync.
 };
 
@@ -38,8 +38,7 @@ struct RemoteFd {
   Errno reopen_error = Errno::ok;  ///< Of the last attempt. The same error is not logged again.
   bool is_closed = false;
   Mutex reopening;  ///< Held until the locks are reclaimed, so that no request overtakes them.
-  /// As for the inode, so that each fd that was open at the time reports the loss.
-  bool lost_unsynced = false;
+  ledger::LossCount losses_seen = 0;
   /// Both apply since the fd's last sync. A brick reports a failed write-back to each open fd, but
   /// does not recognize one that was reopened.
   bool has_other_sync_failed = false, is_reopened = false;

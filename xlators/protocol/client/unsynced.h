@@ -12,31 +12,12 @@ namespace ashlar::client {
 
 class ProtocolClient;
 
-/// The unsynced changes of one protocol/client.
+/// Keeps the accounts of one protocol/client in the ledgers of the inodes.
 class UnsyncedChanges {
  public:
-  /// The part that lives in the slot of an inode.
-  class OfInode {
-    friend class UnsyncedChanges;
-    /// Acknowledged changes of the file's data or the directory's names, through any fd.
-    std::uint64_t changes_ = 0;
-    std::uint64_t synced_changes_ = 0;  ///< How many of them a sync has made durable.
-    Nanos changed_at_{0};
-    /// The time of the oldest change whose write-back the brick has not yet reported on.
-    Nanos unsynced_since_ = never;
-    /// The brick may have lost some of them: the next sync through any fd must fail.
-    bool lost_unsynced_ = false;
-    /// The same for the next sync by self-heal, which is no report to the application.
-    bool lost_unsynced_for_heal_ = false;
-    bool has_ever_lost_ = false;      ///< Unlike those two, no sync resets it.
-    std::uint64_t sync_receipt_ = 0;  ///< See lost_writes::receipt_key; 0 if none is in use.
-  };
-
   explicit UnsyncedChanges(ProtocolClient& client) : client_(client) {}
 
   void record_change(const InodePtr& inode);
-  /// The number of changes that a sync would cover if it were sent now.
-  std::uint64_t change_count(Inode& inode) { return of(inode).changes_; }
   /// Records a successful sync that covers the first `changes` changes of the inode.
   /// Sets recovery_keys::earlier_loss in `reply_xdata` if a later sync has to report a loss.
   /// errors  io: the brick had lost earlier changes in a crash
@@ -48,24 +29,24 @@ class UnsyncedChanges {
   void add_age(const Call& call, const Gfid& file, Dict& xdata);
   /// Like an FSYNC, the answer to lost_writes::query_ipc reports on the earlier changes.
   void record_query(const Ipc& op, const Result<Ipc::Reply>& outcome);
-  /// Answers lost_writes::known_crash_ipc.
-  Result<Ipc::Reply> report_known_crash(const Ipc& op);
-  /// Answers lost_writes::synced_elsewhere_ipc.
-  Ipc::Reply record_sync_elsewhere(const Ipc& op);
   /// After a handshake: finds out whether the brick still has all acknowledged changes. Suspends.
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
-  /// Answers unsynced::query_ipc.
-  Ipc::Reply report_fate(const Ipc& op);
+  /// Does the same for the changes that `old` has recorded in the previous graph.
+  void take_over(const UnsyncedChanges& old);
 
  private:
-  OfInode& of(Inode& inode);
-  OfInode* find(Inode& inode) const;
+  /// What a handshake has shown about the brick's cache. The strings are empty where unknown.
+  struct Cache {
+    std::string boot_id, epoch;
+    Nanos checked_at = Nanos::min();
+  };
+
   std::unexpected<Error> crash_error() const;
-  void record_lost_cache();
+  void check_for_crash(const Cache& before, Nanos lost_at);
 
   ProtocolClient& client_;
-  /// The brick's boot id and cache epoch at the last complete handshake; empty where unknown.
-  std::string checked_boot_id_, cache_epoch_;
+  Cache cache_;  ///< At the last complete handshake.
+  Nanos took_over_at_ = Nanos::min();
 };
 
 }  // namespace ashlar::client

@@ -190,13 +190,8 @@ class GrantsTest : public PairTest {
   }
 
   Names admitted_ipc(std::int32_t pid) {
-    const std::set<std::uint32_t> answered_by_client = {unsynced::query_ipc,
-                                                        lost_writes::known_crash_ipc,
-                                                        lag::leave_ipc,
-                                                        lag::return_ipc,
-                                                        mapped_writes::hold_ipc,
-                                                        mapped_writes::release_ipc,
-                                                        lost_writes::synced_elsewhere_ipc};
+    const std::set<std::uint32_t> answered_by_client = {
+        lag::leave_ipc, lag::return_ipc, mapped_writes::hold_ipc, mapped_writes::release_ipc};
     Names names;
     for (const ipc_requests::Row& row : ipc_requests::table)
       if (!answered_by_client.contains(row.number) && !is_refused(Ipc{.op = row.number}, pid))

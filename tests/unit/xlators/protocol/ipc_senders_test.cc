@@ -48,13 +48,8 @@ class IpcSendersTest : public PairTest {
     return first;
   }
 
-  const std::set<std::uint32_t> answered_by_client = {unsynced::query_ipc,
-                                                      lost_writes::known_crash_ipc,
-                                                      lag::leave_ipc,
-                                                      lag::return_ipc,
-                                                      mapped_writes::hold_ipc,
-                                                      mapped_writes::release_ipc,
-                                                      lost_writes::synced_elsewhere_ipc};
+  const std::set<std::uint32_t> answered_by_client = {
+      lag::leave_ipc, lag::return_ipc, mapped_writes::hold_ipc, mapped_writes::release_ipc};
   const std::set<std::uint32_t> answered_by_server = {
       seal::set_ipc, lag::check_ipc, thin_arbiter_report::ipc, late_clients::query_ipc};
   const Names of_any_client = {

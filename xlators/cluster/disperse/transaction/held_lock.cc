@@ -341,7 +341,7 @@ Result<Void> HeldLock::roll_back_write(ChildSet done, std::uint64_t step) {
   exclude(done - rolled_back);
   // The next lock holder rolls the file back to its last sync, and fsync must report that.
   if (!with_disk_error(answers).empty() && !group_.is_enough(members()))
-    sync_error_ = group_.relevant_error(answers);
+    account().owe_to_next_sync(group_.relevant_error(answers));
   return group_.raise(
       Errno::io, "a write reached too few bricks, and its rollback failed; the file needs heal");
 }
@@ -361,7 +361,7 @@ void HeldLock::exclude_torn(ChildSet children, const Error& error) {
   if (children.empty()) return;
   exclude(children);
   // The next lock holder rolls the file back to its last sync, and fsync must report that.
-  if (!group_.is_enough(members())) sync_error_ = error;
+  if (!group_.is_enough(members())) account().owe_to_next_sync(error);
   // These bricks may have been unable to mark their fragments, so the others move ahead of them.
   // The write fails whether or not that succeeds.
   if (group_.is_quorum(members())) (void)confirm(members(), ChangeType::data);
@@ -380,7 +380,7 @@ void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   invariant(done.contains(members()), "a brick that has missed a write is no member");
   size_ = size;
   if (!has_atomic_writes_) return;
-  if (lock_.call.pid != pids::self_heal) group_.has_unsynced_writes(*lock_.inode) = true;
+  if (lock_.call.pid != pids::self_heal) account().record_change(group_.lane().now());
   stored_size_ = size;
   version_.data += step;
   behind_data_ = group_.all() - done;

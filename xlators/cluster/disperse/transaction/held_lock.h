@@ -188,8 +188,6 @@ class HeldLock : public SharedLock {
   /// Must precede a truncation of the fragments to `length`.
   /// cost  0, or that of sync() if synced bytes go. Suspends.
   Result<Void> prepare_truncate(std::uint64_t length);
-  /// Returns, once, the error of a sync that no application asked for.
-  std::optional<Error> take_sync_error() { return std::exchange(sync_error_, std::nullopt); }
 
   // --- Damage -----------------------------------------------------------------------------------
 
@@ -239,6 +237,7 @@ class HeldLock : public SharedLock {
   Result<Void> record_sync(Call& call, const FdPtr& fd);
   Result<Void> mark_failed(ChildSet children);
   void detect_rollback();
+  ledger::Account& account() const { return group_.account(*lock_.inode); }
   void record_failed_sync(const Answers<Fsync>& answers);
   void withdraw_marks(ChildSet children);
 
@@ -297,7 +296,6 @@ class HeldLock : public SharedLock {
   bool is_synced_ = false;               // members are marked as synced in the current state
   bool has_incomplete_marks_ = false;    // that sync had a target which may lack it
   bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
-  std::optional<Error> sync_error_;
 };
 
 using HeldLockPtr = std::shared_ptr<HeldLock>;

@@ -46,7 +46,6 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
     const std::uint64_t asked_at = good_bricks_.epoch();
     const Result<Void> begun = held->begin(writes, change);
     state.epoch = 0;  // the cache was filled without the lock, and is older
-    if (auto error = held->take_sync_error()) state.sync_error = std::move(error);
     if (!begun) {
       clear(state);
       return std::unexpected(begun.error());
@@ -137,8 +136,6 @@ bool EagerLocks::may_reuse(const HeldLock& held) const {
 }
 
 void EagerLocks::on_released(HeldLock& held) {
-  if (auto error = held.take_sync_error())
-    good_bricks_.state(*held.inode()).sync_error = std::move(error);
   if (held.has_lost_members()) good_bricks_.forget(*held.inode());
 }
 

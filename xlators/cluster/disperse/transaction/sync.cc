@@ -76,18 +76,17 @@ void HeldLock::find_base() {
 /// The brick that has lost this client's writes may stay down, and cannot report the loss then. A
 /// fragment shows the rollback until the next write, and the members include one that took part.
 void HeldLock::detect_rollback() {
-  bool& is_unsynced = group_.has_unsynced_writes(*lock_.inode);
-  if (!is_unsynced) return;
+  if (!account().has_unsynced_changes()) return;
   for (const std::size_t child : members_) {
     if (!fragments_[child].is_rolled_back) continue;
     reached("disperse: a writer finds that its writes were rolled back");
-    is_unsynced = false;
-    if (sync_error_) return;  // it names the cause
-    sync_error_ =
+    account().write_off();
+    Error lost =
         group_.raise(Errno::io, "too many bricks have lost earlier writes, which are rolled back")
             .error();
-    sync_error_->xdata.set_int(recovery_keys::earlier_loss, 1);
-    return;
+    if (const Error* cause = account().due_loss()) lost = *cause;
+    lost.xdata.set_int(recovery_keys::earlier_loss, 1);
+    return account().owe_to_next_sync(lost);
   }
 }
 
@@ -112,7 +111,7 @@ Result<Void> HeldLock::sync_internally() {
   const Result<Fsync::Reply> synced = sync(lock_.call, own_fd());
   if (synced) return Void{};
   // Without the bricks, or without the file, no write is known to be lost.
-  if (is_disk_error(synced.error().code)) sync_error_ = synced.error();
+  if (is_disk_error(synced.error().code)) account().owe_to_next_sync(synced.error());
   return std::unexpected(synced.error());
 }
 
@@ -134,7 +133,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   // These bricks have synced their fragments. They report a loss from before this lock. The
   // fragments have been judged since, so only the application has yet to learn of it.
   if (const ChildSet lost = with_earlier_loss(answers); !lost.empty()) {
-    sync_error_ = answers[lost.front()]->error();
+    account().owe_to_next_sync(answers[lost.front()]->error());
     Answers<Fsync> repeated = group_.wind_all(lost, call, op);
     for (const std::size_t child : lost) answers[child] = std::move(repeated[child]);
   }
@@ -162,7 +161,7 @@ Result<Fsync::Reply> HeldLock::sync(Call& call, const FdPtr& fd) {
   }
   base_ = current_point();
   unsynced_since_.reset();
-  group_.has_unsynced_writes(*lock_.inode) = false;
+  account().record_sync(account().changes());
   leaves_records_ |= std::exchange(has_undo_log_, false);
   return std::move(**answers[agreeing(answers, done).front()]);
 }

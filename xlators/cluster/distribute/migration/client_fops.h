@@ -205,6 +205,7 @@ Result<typename F::Reply> MigrationClient::on_single(Call& call, F& op) {
   if (stat && phase_of(*stat) != Phase::normal)
     TRY_VOID(confirm_on_single(call, fd ? fd : Fd::anonymous(inode, O_RDONLY), phase_of(*stat),
                                ChangesData<F>));
+  if (ChangesData<F> && reply) record_write(*inode, 0);
   return reply;
 }
 
@@ -270,7 +271,10 @@ Result<typename F::Reply> MigrationClient::acknowledge(Call& call, const F& op,
                                                        Nanos sent_at) {
   const InodePtr inode = inode_of(op);
   if (is_sync(op)) TRY_VOID(durability_.sync_new_parent(call, *inode, child));
-  TRY_VOID(unsynced_.record_and_check<F>(call, *inode, child, sent_at));
+  if constexpr (std::same_as<F, Fsync>)
+    TRY_VOID(unsynced_.complete_sync(call, *inode, child, sent_at));
+  else
+    unsynced_.record<F>(*inode, child, sent_at);
   if constexpr (AnyOf<F, Setattr, Fsetattr>)
     if (!changes_mode(op)) TRY_VOID(drop_lone_bit(call, inode, child, reply));
   hide_migration_in<F>(reply, xattrs_);

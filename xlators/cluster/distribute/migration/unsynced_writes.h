@@ -12,14 +12,17 @@
 #include <map>
 #include <set>
 
+#include "core/graph.h"
 #include "protocol/cluster/lost_writes.h"
-#include "protocol/cluster/unsynced_changes.h"
 #include "protocol/recovery_keys.h"
+#include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
 
 class UnsyncedWrites : Component {
+  using Writes = InodeState::Writes;
+
  public:
   explicit UnsyncedWrites(Context& context) : Component(context) {}
 
@@ -28,59 +31,48 @@ class UnsyncedWrites : Component {
   void subvolume_up(Child child) {
     const auto down = down_since_.extract(child);
     if (!down) return;
-    bool has_doubts = false;
     inodes().for_each([&](Inode& inode) {
-      auto* state = inode.slots().get<InodeState>(index());
-      if (!state) return;
-      if (state->writes.child == child &&
-          down.mapped() - state->writes.last_at < written_back_after)
-        state->writes.is_in_doubt = true;
-      has_doubts |= state->writes.is_in_doubt || state->writes.may_be_lost;
+      if (auto* state = inode.slots().get<InodeState>(index()); state && !state->writes.empty())
+        if (state->writes.back().child == child)
+          doubt_if_recent(state->writes.back(), down.mapped());
     });
-    if (has_doubts && !nursery_.is_closing()) end_doubts_when_whole(child);
   }
 
   /// Records that a fop on the file, sent at `sent_at`, has succeeded on `child`.
   template <class F>
   void record(Inode& inode, Child child, Nanos sent_at) {
-    InodeState::Writes& writes = state_of(inode).writes;
-    if (writes.child && writes.child != child) {
-      std::vector<Child>& left = state_of(inode).left_unsynced;
-      if (std::ranges::count(left, *writes.child) == 0) left.push_back(*writes.child);
-      writes = {.may_be_lost = writes.may_be_lost || writes.is_in_doubt};
-    }
+    std::vector<Writes>& all = state_of(inode).writes;
+    if (!all.empty() && all.back().child != child) all.back().has_left = true;
+    const bool is_known = !all.empty() && !all.back().has_left;
     if constexpr (AnyOf<F, Write, Truncate, Ftruncate, Fallocate, Discard, Zerofill>) {
-      writes.child = child;
-      writes.last_at = lane().now();
-    } else if constexpr (std::same_as<F, Fsync>) {
-      writes.is_in_doubt = false;  // the subvolume has just vouched for them
-      if (writes.last_at <= sent_at) writes.child.reset();
+      if (!is_known) all.push_back({.child = child});
+      all.back().last_at = lane().now();
+    } else if (std::same_as<F, Fsync> && is_known) {
+      all.back().doubted_at.reset();  // the subvolume has just vouched for them
+      if (all.back().last_at <= sent_at) all.pop_back();
     }
   }
 
   /// Records that an fsync has failed on `child`. EIO tells the caller of a possible loss there.
   void record_failed_sync(Inode& inode, Child child, const Error& error) {
-    InodeState::Writes& writes = state_of(inode).writes;
-    if (error == Errno::io && writes.child == child) writes.is_in_doubt = false;
+    for (Writes& writes : state_of(inode).writes)
+      if (error == Errno::io && writes.child == child && !writes.has_left)
+        writes.doubted_at.reset();
   }
 
-  /// As record(), and then checks an fsync. errors, cost  as check_earlier_subvolumes()
-  template <class F>
-  Result<Void> record_and_check(Call& call, Inode& inode, Child child, Nanos sent_at) {
-    record<F>(inode, child, sent_at);
-    return std::same_as<F, Fsync> ? check_earlier_subvolumes(call, inode) : Void{};
-  }
-
- private:
-  /// Completes an fsync that has succeeded and is recorded. The migration is over by then, so the
+  /// Completes an fsync that has succeeded on `current`. The migration is over by then, so the
   /// migrator's sync of the source has revealed any failed write-back.
   /// errors  io: writes to an earlier subvolume may be lost
   /// Suspends; cost 0, or 1 round trip for each subvolume that the file left with unsynced writes
-  Result<Void> check_earlier_subvolumes(Call& call, Inode& inode) {
-    InodeState& state = state_of(inode);
-    end_doubts(inode);
-    const std::vector<Child> left = std::exchange(state.left_unsynced, {});
-    bool may_be_lost = std::exchange(state.writes.may_be_lost, false);
+  Result<Void> complete_sync(Call& call, Inode& inode, Child current, Nanos sent_at) {
+    record<Fsync>(inode, current, sent_at);
+    std::set<Child> left;
+    bool may_be_lost = false;
+    std::erase_if(state_of(inode).writes, [&](const Writes& writes) {
+      if (writes.has_left) left.insert(writes.child);
+      may_be_lost |= is_in_doubt(writes, inode);
+      return writes.has_left;
+    });
     const Shield shield;  // a subvolume answers only once
     for (const Child child : left) {
       Ipc query = lost_writes::query(inode.gfid());
@@ -91,47 +83,85 @@ class UnsyncedWrites : Component {
       // remove-brick stops the bricks of a healthy subvolume.
       may_be_lost |= !answer && answer.error() == Errno::notconn && !is_decommissioned_[child];
     }
-    if (!may_be_lost) return Void{};
-    return report_loss(
-        inode, "its subvolume went down with unsynced writes, and the file has migrated since");
+    if (may_be_lost) return report_loss(inode, went_down);
+    ledger::Account* const account = ledger::find_account(inode, xlator());
+    return account ? account->report() : Void{};
   }
 
-  /// The evidence is complete only while all bricks are connected, and one of them may have failed
-  /// again by the next fsync. A subvolume sends no event when its last brick returns.
-  void end_doubts_when_whole(Child child) {
-    if (!awaited_.insert(child).second) return;
-    retry_in_background({}, {child}, [this, child](Call&) -> Result<Void> {
-      if (!has_kept(*xlator().children()[child], Gfid::null())) return raise(Errno::notconn);
-      awaited_.erase(child);
-      inodes().for_each([this](Inode& inode) { end_doubts(inode); });
-      return Void{};
+  /// A volume with one subvolume keeps the records too, for the graph that has more. Suspends.
+  Result<Fsync::Reply> sync_single(Call& call, Fsync& op) {
+    const InodePtr inode = op.fd->inode();
+    const Nanos sent_at = lane().now();
+    Result<Fsync::Reply> reply = xlator().next(call, op);
+    if (!reply) record_failed_sync(*inode, 0, reply.error());
+    if (reply) TRY_VOID(complete_sync(call, *inode, 0, sent_at));
+    return reply;
+  }
+
+  /// Continues the records of the previous graph. A doubt about a subvolume that has left the
+  /// volume can never end, so it becomes a loss.
+  void take_over(UnsyncedWrites& old) {
+    std::vector<std::optional<Child>> heirs;
+    for (const Xlator* subvolume : old.xlator().children()) heirs.push_back(heir_of(*subvolume));
+    old.inodes().for_each([&](Inode& file) {
+      const auto* before = file.slots().get<InodeState>(old.index());
+      if (!before || before->writes.empty()) return;
+      const InodePtr inode = inodes().intern(file.gfid(), file.type());
+      for (Writes writes : before->writes) {
+        const bool is_in_doubt = old.is_in_doubt(writes, file);
+        if (const std::optional<Child> heir = heirs[writes.child]) {
+          writes.doubted_at = is_in_doubt ? std::optional(lane().now()) : std::nullopt;
+          if (old.down_since_.contains(writes.child))
+            doubt_if_recent(writes, old.down_since_[writes.child]);
+          writes.child = *heir;
+          state_of(*inode).writes.push_back(writes);
+        } else if (is_in_doubt) {
+          ledger::account_of(*inode, xlator())
+              .owe_to_next_sync(report_loss(*inode, went_down).error());
+        }
+      }
     });
   }
 
-  /// Forgets the outages that are known to have cost the file nothing.
-  void end_doubts(Inode& inode) {
-    auto* state = inode.slots().get<InodeState>(index());
-    if (!state) return;
-    const auto is_intact = [&](Child child) {
-      return is_up_[child] && has_kept(*xlator().children()[child], inode.gfid());
-    };
-    InodeState::Writes& writes = state->writes;
-    if (writes.is_in_doubt && writes.child && is_intact(*writes.child)) writes.is_in_doubt = false;
-    if (writes.may_be_lost && std::ranges::all_of(state->left_unsynced, is_intact))
-      writes.may_be_lost = false;
+ private:
+  static constexpr const char* went_down =
+      "its subvolume went down with unsynced writes, and the file has migrated since";
+
+  void doubt_if_recent(Writes& writes, Nanos down_at) const {
+    if (!writes.has_left && down_at - writes.last_at < ledger::written_back_after)
+      writes.doubted_at = lane().now();
   }
 
-  /// Whether it is certain that no brick of `subvolume` has lost the file's changes with its cache.
-  /// For a null gfid, whether all bricks can tell.
-  static bool has_kept(Xlator& subvolume, const Gfid& file) {
-    if (subvolume.children().empty())
-      return unsynced::fate_on(subvolume, file) == unsynced::Fate::kept;
-    return std::ranges::all_of(subvolume.children(),
-                               [&](Xlator* child) { return has_kept(*child, file); });
+  /// The subvolume that has a brick of `old`, which belongs to the previous graph. A change of the
+  /// replica count changes the subvolumes' names.
+  std::optional<Child> heir_of(const Xlator& old) const {
+    for (const Xlator* part = xlator().graph().find(old.name()); part && !part->parents().empty();
+         part = part->parents().front())
+      for (const Child child : all_)
+        if (xlator().children()[child] == part) return child;
+    for (const Xlator* brick : old.children())
+      if (const std::optional<Child> heir = heir_of(*brick)) return heir;
+    return std::nullopt;
   }
 
-  /// A brick's kernel writes changes back long before they reach this age.
-  static constexpr Nanos written_back_after = std::chrono::minutes(10);
+  /// A doubt ends if the outage is known to have cost the file nothing. That stays known if a brick
+  /// fails again before the next fsync.
+  bool is_in_doubt(const Writes& writes, Inode& file) const {
+    return writes.doubted_at &&
+           !has_kept(*xlator().children()[writes.child], file, *writes.doubted_at);
+  }
+
+  /// Whether each brick of `subvolume` has been connected after `time`, and has shown that it had
+  /// not lost the file's changes with its cache by then.
+  static bool has_kept(const Xlator& subvolume, Inode& file, Nanos time) {
+    if (const auto* brick = dynamic_cast<const ledger::Brick*>(&subvolume)) {
+      const ledger::Account* account = ledger::find_account(file, subvolume);
+      return brick->reveals_crashes() && brick->lost_at() > time &&
+             (!account || account->crashed_at() > time);
+    }
+    const auto is_intact = [&](const Xlator* child) { return has_kept(*child, file, time); };
+    return !subvolume.children().empty() && std::ranges::all_of(subvolume.children(), is_intact);
+  }
 
   std::unexpected<Error> report_loss(const Inode& inode, const char* cause) const {
     log_.error("fsync of <gfid:{}> fails: {}; write the data again", inode.gfid().text(), cause);
@@ -141,7 +171,6 @@ class UnsyncedWrites : Component {
   }
 
   std::map<Child, Nanos> down_since_;
-  std::set<Child> awaited_;  ///< The subvolumes for which end_doubts_when_whole() waits.
 };
 
 }  // namespace ashlar::distribute

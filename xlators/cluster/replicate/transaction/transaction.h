@@ -130,7 +130,7 @@ class Transaction {
     if (!is_acknowledged && !losers.empty())
       record_failed_sync(group_, replicas_, op_.fd->inode(), losers,
                          sync_failures_[losers.front()]->error());
-    return take_sync_error(group_, replicas_, *op_.fd);
+    return take_sync_error(group_, *op_.fd);
   }
 
   Result<Reply> lock_and_change() {
