@@ -4,6 +4,7 @@
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
 #include "xlators/cluster/common/sync_at_close.h"
+#include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {

@@ -68,14 +68,6 @@ void Group::show_size(Iatt& stat, std::uint64_t size) const {
   stat.blocks *= codec_.width();
 }
 
-MissedChanges* Group::missed_changes(Inode& inode) const {
-  return &inode.slots().get_or_make<InodeState>(index()).missed_changes;
-}
-
-bool& Group::has_unsynced_writes(Inode& inode) const {
-  return inode.slots().get_or_make<InodeState>(index()).has_unsynced_writes;
-}
-
 Error Group::relevant_error(Error error, ChildSet lacking) const {
   if (!is_gone(error) || !is_enough(all() - lacking)) return error;
   Error undecided =

@@ -1,6 +1,5 @@
 // Fops on file data. A read or write goes in parallel to every child that holds part of its range.
 #include <algorithm>
-#include <cstring>
 
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
@@ -323,7 +322,9 @@ Result<Answers<F>> Stripe::truncate_pieces(Call& call, const F& op, const FdPtr&
   const std::size_t last = state.layout.child_of(op.offset - 1);
   TRY(PrePostReply first, truncate(last));
   if (const auto synced = group_.wind(last, own, Fsync{.fd = fd}); !synced) {
-    if (cluster::is_disk_error(synced.error().code)) state.sync_error = synced.error();
+    // The bricks report the error only once, so the next fsync must repeat it.
+    if (cluster::is_disk_error(synced.error().code))
+      group_.account(*fd->inode()).owe_to_next_sync(synced.error());
     return std::unexpected(synced.error());
   }
   Answers<F> answers = group_.template ask_all<F>(group_.all() - ChildSet::of(last), truncate);

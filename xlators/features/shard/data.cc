@@ -1,6 +1,5 @@
 // Reads and writes. A range is split at block boundaries, and the parts are served in parallel.
 #include <algorithm>
-#include <cstring>
 #include <mutex>
 #include <shared_mutex>
 
@@ -312,7 +311,7 @@ Result<Void> Shard::sync_unasked(Call& call, const File& file, const FdPtr& fd) 
   const Result<Fsync::Reply> synced = handle(call, sync);
   if (synced) return Void{};
   // The application may ignore the result of close, and rely on a later fsync.
-  if (synced.error() != Errno::notconn) file.state->unreported_loss = synced.error();
+  if (synced.error() != Errno::notconn) account(file).owe_to_next_sync(synced.error());
   return std::unexpected(synced.error());
 }
 

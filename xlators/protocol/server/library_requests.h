@@ -6,7 +6,6 @@
 
 #include "core/xlator.h"
 #include "protocol/keys.h"
-#include "protocol/names/reserved_names.h"
 #include "xlators/protocol/server/session.h"
 
 namespace ashlar::server {

@@ -320,7 +320,7 @@ class ChangeCases : public TransactionBase {
     if (!is_acknowledged && !losers.empty())
       record_failed_sync(group_, replicas_, fd.inode(), losers,
                          sync_failures_[losers.front()]->error());
-    return take_sync_error(group_, replicas_, fd);
+    return take_sync_error(group_, fd);
   }
 
   /// The request also takes the lock that the next changes of the new object will need.
