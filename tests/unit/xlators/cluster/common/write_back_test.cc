@@ -13,6 +13,7 @@
 #include <set>
 
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/recovery/record.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
@@ -195,6 +196,30 @@ TEST_F(WriteBackTest, AFailedCheckpointCostsOnlyTheFragmentsWhoseWriteBackHasFai
       EXPECT_TRUE(scene.other.content("intact") == scene.content) << damaged;
       EXPECT_TRUE(scene.other.content("f") == (damaged < 2 ? scene.content : "")) << damaged;
     });
+}
+
+/// The set tolerates one failure fewer for as long as a brick is unverified.
+TEST_F(WriteBackTest, AFailedCheckpointWakesTheDaemon) {
+  with_each_form([](WriteBackScene& scene) {
+    auto daemon = scene.group.start_client({{"iam-self-heal-daemon", "on"},
+                                            {"node-uuid", SimGroup::node_uuid},
+                                            {"heal-timeout", "3600"}});
+    const auto is_unverified = [&] {
+      const std::string record = scene.group.path(0) + "/.glusterfs/indices/recovery";
+      return read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD, record.c_str())
+          .value()
+          .is_unverified;
+    };
+    settle();
+    scene.append();
+    does_syncfs_fail = true;
+    for (int tenths = 0; tenths < 700 && !is_unverified(); ++tenths) this_fiber::sleep_for(100ms);
+    does_syncfs_fail = false;
+    EXPECT_TRUE(is_unverified());
+    this_fiber::sleep_for(60s);
+    EXPECT_FALSE(is_unverified());
+    daemon->stop();
+  });
 }
 
 TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt) {
