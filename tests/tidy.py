@@ -69,7 +69,7 @@ LONG_FUNCTIONS = {
 CLASS_METHODS_MAX = 100
 # Classes that predate the limit, by header and name, with their numbers of methods. Do not add one or raise a number.
 LARGE_CLASSES = {
-    "xlators/cluster/disperse/disperse.h: Disperse": 110,
+    "xlators/cluster/disperse/disperse.h: Disperse": 106,
     "xlators/cluster/disperse/transaction/held_lock.h: HeldLock": 103,
     "xlators/cluster/replicate/replicate.h: Replicate": 117,
     "xlators/features/locks/locks.h: Locks": 125,

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <map>
-#include <ranges>
 
 #include "core/check.h"
 #include "volfiles/option_value.h"
@@ -24,15 +23,9 @@ struct Exclusion {
 };
 
 constexpr auto exclusions = std::to_array<Exclusion>({
+#include "core/text_parts.h"
 #include "volfiles/feature_exclusions.inc"
 });
-
-std::vector<std::string_view> items_of(std::string_view list, char separator) {
-  std::vector<std::string_view> items;
-  for (const auto item : std::views::split(list, separator))
-    items.emplace_back(item.begin(), item.end());
-  return items;
-}
 
 /// The key or the property that a condition tests.
 std::string_view subject_of(std::string_view condition) {
@@ -42,7 +35,7 @@ std::string_view subject_of(std::string_view condition) {
 /// Such a key is user.xlator.NAME, and its value names the translator below.
 bool loads_own_translator(const Volume& volume) {
   return std::ranges::any_of(volume.options, [](const auto& setting) {
-    return setting.first.starts_with("user.xlator.") && items_of(setting.first, '.').size() == 3 &&
+    return setting.first.starts_with("user.xlator.") && split_at(setting.first, '.').size() == 3 &&
            setting.second != "client";
   });
 }
@@ -70,7 +63,7 @@ bool is_met(const VolumeFeatures& features, std::string_view condition) {
   if (option->type == OptionType::xlator_key && value == "client") return false;
   if (key == condition) return !value.empty() && !is_default(*option, value);
   const bool is_listed = std::ranges::any_of(
-      items_of(condition.substr(condition.find('=') + 1), '|'), [&](std::string_view listed) {
+      split_at(condition.substr(condition.find('=') + 1), '|'), [&](std::string_view listed) {
         if (option->type == OptionType::size) return parse_size(value) == parse_size(listed);
         if (option->type == OptionType::boolean)
           return parse_boolean(value) == parse_boolean(listed);
@@ -80,7 +73,7 @@ bool is_met(const VolumeFeatures& features, std::string_view condition) {
 }
 
 std::vector<std::string_view> conditions_of(const Exclusion& exclusion) {
-  std::vector<std::string_view> conditions = items_of(exclusion.needs, ',');
+  std::vector<std::string_view> conditions = split_at(exclusion.needs, ',');
   conditions.push_back(exclusion.cause);
   return conditions;
 }

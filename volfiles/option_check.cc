@@ -86,17 +86,8 @@ Checked check_boolean(const VolumeOption& option, std::string_view value) {
                 value);
 }
 
-bool is_listed(std::string_view value, std::string_view list) {
-  while (!list.empty()) {
-    const std::string_view item = list.substr(0, list.find(','));
-    if (item == value) return true;
-    list.remove_prefix(std::min(item.size() + 1, list.size()));
-  }
-  return false;
-}
-
 Checked check_listed(const VolumeOption& option, std::string_view value) {
-  if (is_listed(value, option.values)) return Void{};
+  if (lists(option.values, value)) return Void{};
   std::string values;
   for (const char c : option.values) values += c == ',' ? std::string(", ") : std::string(1, c);
   return refuse("option {} {}: '{}' is not valid (possible options are {}.)", message_name(option),

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/text_parts.h"
+
 namespace ashlar {
 namespace {
 
@@ -80,11 +82,8 @@ Result<std::string> stored_addresses(const VolumeOption& option, std::string_vie
 }  // namespace
 
 bool lists(std::string_view comma_list, std::string_view item) {
-  while (!comma_list.empty()) {
-    const std::string_view head = comma_list.substr(0, comma_list.find(','));
-    if (head == item) return true;
-    comma_list.remove_prefix(std::min(head.size() + 1, comma_list.size()));
-  }
+  while (!comma_list.empty())
+    if (take_until(comma_list, ',') == item) return true;
   return false;
 }
 

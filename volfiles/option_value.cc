@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string>
 
+#include "core/text_parts.h"
 #include "core/units.h"
 
 namespace ashlar {
@@ -18,14 +18,6 @@ bool equal_ignoring_case(std::string_view a, std::string_view b) {
 }
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
-std::optional<std::int64_t> whole(std::string_view text, int base) {
-  std::int64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-  if (error != std::errc{} || stop != end) return std::nullopt;
-  return number;
-}
 
 /// Whether the number is like 4.5, without a sign or an exponent.
 bool is_plain_decimal(std::string_view number) {
@@ -56,8 +48,9 @@ std::optional<std::int64_t> parse_integer(std::string_view text) {
   } else if (text.size() > 1 && text.front() == '0') {
     base = 8;
   }
-  const std::optional<std::int64_t> number = whole(text, base);
-  return number && is_negative ? std::optional(-*number) : number;
+  std::int64_t number = 0;
+  if (!parse_whole(text, number, base)) return std::nullopt;
+  return is_negative ? -number : number;
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {

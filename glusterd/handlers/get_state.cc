@@ -1,5 +1,5 @@
 // get-state: writes the daemon's state to a text file in GlusterFS's format.
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 #include <time.h>
 
 #include "core/private_file.h"
@@ -284,11 +284,7 @@ std::string options_state(const ClusterState& state) {
 }
 
 std::string default_name(const Lane& lane) {
-  const time_t now = lane.wall_time().sec;
-  tm utc{};
-  ::gmtime_r(&now, &utc);
-  return fmt::format("glusterd_state_{:04}{:02}{:02}_{:02}{:02}{:02}", utc.tm_year + 1900,
-                     utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec);
+  return fmt::format("glusterd_state_{:%Y%m%d_%H%M%S}", fmt::gmtime(lane.wall_time().sec));
 }
 
 Outcome<Json> get_state(Services& services, const Fields& fields) {

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <iterator>
 #include <map>
-#include <ranges>
 #include <span>
 #include <string>
 #include <vector>

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "glusterd/state/apply.h"
 #include "protocol/s3/status.h"

@@ -22,6 +22,15 @@ concept ChangesObject = InodeWrite<F> || std::same_as<F, Open>;
 template <class F>
 concept ChangesNames = EntryWrite<F> || AnyOf<F, Put, Namelink>;
 
+/// The inode of a fop's fd or loc. Unlike target_inode(), it does not fall back to the parent.
+template <class F>
+InodePtr inode_of(const F& op) {
+  if constexpr (FdFop<F>)
+    return op.fd ? op.fd->inode() : InodePtr();
+  else
+    return op.loc.inode;
+}
+
 /// What a fop may change, as far as its request tells. The pointers refer to that request.
 struct Effects {
   /// A range of bytes that reaches `to_end` begins at the file's former end if that is lower.

@@ -61,6 +61,11 @@ inline bool is_internal_xattr(std::string_view name) {
          std::ranges::any_of(stripe_suffixes, [&](auto suffix) { return name.ends_with(suffix); });
 }
 
+/// Whether the xattr holds an object's POSIX ACL, or a directory's default ACL.
+inline bool is_acl_xattr(std::string_view name) {
+  return name == keys::acl_access.text || name == keys::acl_default.text;
+}
+
 // The xattrs of a brick's root that describe the brick, and not the volume's root directory.
 
 /// Heal neither copies nor removes these. Bricks omit them from listings, so that the heal of

@@ -1,6 +1,5 @@
 // Path resolution. Every component is looked up on each call, because this client is not notified
 // when another client changes a name.
-#include <algorithm>
 
 #include "client/libgfapi/request/request.h"
 #include "core/text_parts.h"

@@ -1,7 +1,6 @@
 // Rewrites the brick names in a request before a handler compares them.
 #include "glusterd/commands/checks/brick_names.h"
 
-#include <algorithm>
 #include <map>
 #include <string>
 

@@ -1,8 +1,6 @@
 // Determines from the children's answers which of them carried out a change.
 #pragma once
 
-#include <algorithm>
-
 #include "core/keys.h"
 #include "protocol/compound/atomic_put.h"
 #include "xlators/cluster/common/answers.h"

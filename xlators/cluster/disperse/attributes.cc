@@ -59,12 +59,27 @@ Result<Void> check_counters(Group& group, HeldLock& held, Call& call, const F& o
       "the counter differed between bricks after an interrupted update; read it again");
 }
 
+bool has_own_xattr(const Dict& dict) {
+  return std::ranges::any_of(dict,
+                             [](const auto& entry) { return is_own_xattr(entry.first.text()); });
+}
+
+template <class F>
+bool changes_own_xattr(const F& op) {
+  if constexpr (AnyOf<F, Setxattr, Fsetxattr>) return has_own_xattr(op.dict);
+  // With an empty name, xdata lists the xattrs to remove.
+  if constexpr (AnyOf<F, Removexattr, Fremovexattr>)
+    return op.name_.empty() ? has_own_xattr(op.xdata) : is_own_xattr(op.name_);
+  return false;
+}
+
 }  // namespace
 
 /// cost  1 round trip for a setattr, and under a held lock; otherwise 2. While a brick is down 1
 ///       more for the first change. Suspends.
 template <AttributeChange F>
 Result<typename F::Reply> Disperse::change_attributes(Call& call, F& op) {
+  if (changes_own_xattr(op)) return raise(Errno::perm);
   if (!target_inode(op))
     return raise(Errno::inval, "the request has no inode, fd or parent directory");
   Shield shield;

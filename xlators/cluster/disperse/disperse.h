@@ -95,10 +95,6 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   // xattrs.cc
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
   Result<Fgetxattr::Reply> fop(Call& call, Fgetxattr& op) override;
-  Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
-  Result<Fsetxattr::Reply> fop(Call& call, Fsetxattr& op) override;
-  Result<Removexattr::Reply> fop(Call& call, Removexattr& op) override;
-  Result<Fremovexattr::Reply> fop(Call& call, Fremovexattr& op) override;
 
  private:
   // names.cc

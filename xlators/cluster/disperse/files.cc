@@ -6,7 +6,6 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/recovery/requests.h"
-#include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/disperse/directory_state.h"
 #include "xlators/cluster/disperse/disperse.h"

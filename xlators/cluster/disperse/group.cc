@@ -2,7 +2,6 @@
 #include "xlators/cluster/disperse/group.h"
 
 #include "xlators/cluster/disperse/ec_xattrs.h"
-#include "xlators/cluster/disperse/inode_state.h"
 
 namespace ashlar::disperse {
 

@@ -5,14 +5,6 @@
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
-namespace {
-
-bool has_own_xattr(const Dict& dict) {
-  return std::ranges::any_of(dict,
-                             [](const auto& entry) { return is_own_xattr(entry.first.text()); });
-}
-
-}  // namespace
 
 template <class F>
 Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
@@ -34,26 +26,5 @@ Result<DictReply> Disperse::get_xattr(Call& call, F& op) {
 
 Result<Getxattr::Reply> Disperse::fop(Call& call, Getxattr& op) { return get_xattr(call, op); }
 Result<Fgetxattr::Reply> Disperse::fop(Call& call, Fgetxattr& op) { return get_xattr(call, op); }
-
-Result<Setxattr::Reply> Disperse::fop(Call& call, Setxattr& op) {
-  if (has_own_xattr(op.dict)) return raise(Errno::perm);
-  return change_attributes(call, op);
-}
-Result<Fsetxattr::Reply> Disperse::fop(Call& call, Fsetxattr& op) {
-  if (has_own_xattr(op.dict)) return raise(Errno::perm);
-  return change_attributes(call, op);
-}
-
-/// With an empty name, xdata lists the xattrs to remove.
-Result<Removexattr::Reply> Disperse::fop(Call& call, Removexattr& op) {
-  if (is_own_xattr(op.name_) || (op.name_.empty() && has_own_xattr(op.xdata)))
-    return raise(Errno::perm);
-  return change_attributes(call, op);
-}
-Result<Fremovexattr::Reply> Disperse::fop(Call& call, Fremovexattr& op) {
-  if (is_own_xattr(op.name_) || (op.name_.empty() && has_own_xattr(op.xdata)))
-    return raise(Errno::perm);
-  return change_attributes(call, op);
-}
 
 }  // namespace ashlar::disperse

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "core/reached.h"
-#include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/replicate/replicate.h"
 

@@ -37,9 +37,7 @@ Result<DictReply> Replicate::get_xattr(Call& call, F& op) {
   if (is_location_xattr(wanted)) {
     Result<DictReply> found = gather_locations(group_, call, op, "REPLICATE");
     // Less than a quorum may have missed the creation of the object.
-    const bool is_absent =
-        !found && (found.error() == Errno::noent || found.error() == Errno::stale);
-    if (is_absent && !replicas_.is_gone(call, inode))
+    if (ashlar::is_gone(found) && !replicas_.is_gone(call, inode))
       return raise(Errno::notconn, "too few bricks that have the object can be reached");
     return found;
   }

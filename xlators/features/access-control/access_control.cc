@@ -33,14 +33,6 @@ constexpr KeyName mode_key{"mode"};
 constexpr std::uint32_t change_names = acl::write | acl::execute;
 
 template <class F>
-InodePtr inode_of(const F& op) {
-  if constexpr (FdFop<F>)
-    return op.fd ? op.fd->inode() : InodePtr();
-  else
-    return op.loc.inode;
-}
-
-template <class F>
 acl::Handle handle_of(const F& op) {
   if constexpr (FdFop<F>)
     if (op.fd)

@@ -3,9 +3,6 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
-#include <array>
-
 #include "core/fops.h"
 #include "core/keys.h"
 #include "protocol/caller_flags.h"

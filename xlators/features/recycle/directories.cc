@@ -18,10 +18,6 @@
 namespace ashlar::recycle {
 namespace {
 
-bool is_acl_xattr(std::string_view name) {
-  return name == keys::acl_access.text || name == keys::acl_default.text;
-}
-
 bool is_owner_or_root(const Call& caller, const Iatt& directory) {
   return caller.uid == 0 || caller.uid == directory.uid;
 }

@@ -19,7 +19,6 @@
 #include <cstdint>
 #include <mutex>
 #include <optional>
-#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>

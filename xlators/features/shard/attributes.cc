@@ -6,6 +6,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/locations.h"
 #include "protocol/delegation.h"
+#include "protocol/fops/effects.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -67,12 +68,7 @@ Result<Void> Shard::store_times(const InodePtr& inode, const FileStatePtr& state
 /// cost  1 round trip
 template <class F>
 Result<PrePostReply> Shard::set_attributes(Call& call, F& op) {
-  InodePtr inode;
-  if constexpr (FdFop<F>)
-    inode = op.fd ? op.fd->inode() : InodePtr();
-  else
-    inode = op.loc.inode;
-  TRY(const File file, file_of(call, inode));
+  TRY(const File file, file_of(call, inode_of(op)));
   if (!file.state) return pass(call, op);
   std::lock_guard turn(file.state->timing);
   if (op.valid & (setattr_valid::mtime | setattr_valid::mtime_now)) file.state->written_at.reset();

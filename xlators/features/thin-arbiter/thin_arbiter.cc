@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <mutex>
 #include <string>
-#include <string_view>
 
 #include "core/sync.h"
 #include "core/xlator.h"

@@ -5,20 +5,15 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <ctime>
 #include <ranges>
 
 #include "core/text_parts.h"
+#include "core/units.h"
 
 namespace ashlar::trash {
 
 std::string kept_name(std::string_view name, FileTime when, unsigned attempt) {
-  const std::time_t seconds = when.sec;
-  std::tm parts{};
-  ::localtime_r(&seconds, &parts);
-  char stamp[32];
-  const std::size_t length = std::strftime(stamp, sizeof stamp, "_%Y-%m-%d_%H%M%S", &parts);
-  std::string tail(stamp, length);
+  std::string tail = units::local_time_text(when.sec, "_%Y-%m-%d_%H%M%S");
   if (attempt > 0) tail += "_" + std::to_string(attempt + 1);
   return std::string(name.substr(0, NAME_MAX - tail.size())) + tail;
 }

@@ -5,13 +5,8 @@
 #include <array>
 
 #include "core/keys.h"
-#include "protocol/names/internal_xattrs.h"
 
 namespace ashlar::front {
-
-bool is_acl_name(std::string_view name) {
-  return name == keys::acl_access.text || name == keys::acl_default.text;
-}
 
 Result<Void> check_changeable(std::string_view name) {
   constexpr std::array<std::string_view, 4> names = {keys::trusted_gfid.text, keys::volume_id.text,

@@ -9,9 +9,6 @@
 
 namespace ashlar::front {
 
-/// True for the two xattrs that hold a POSIX ACL in the kernel's format.
-bool is_acl_name(std::string_view name);
-
 /// errors  perm: no application may set or remove this xattr, not even as root
 Result<Void> check_changeable(std::string_view name);
 

@@ -178,8 +178,7 @@ Result<Void> advance_ctime(ChildGroup& group, Call& call, std::size_t child,
                    .valid = setattr_valid::ctime};
   const Result<Setattr::Reply> set = group.wind(child, call, op);
   // The name that was removed may have been the last one by then.
-  if (!set && set.error() != Errno::noent && set.error() != Errno::stale)
-    return std::unexpected(set.error());
+  TRY_VOID(unless_gone(set));
   return Void{};
 }
 

@@ -176,8 +176,7 @@ LockOutcome wait_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
       if (reply) continue;
       if (outcome.error == Errno::notconn) outcome.error = reply.error();
       if (reply.error() == Errno::notconn) outcome.unreachable.add(child);
-      if (reply.error() == Errno::noent || reply.error() == Errno::stale)
-        outcome.lacking.add(child);
+      if (is_gone(reply)) outcome.lacking.add(child);
       outcome.granted.remove(child);
       unlock_parts(group, child, lock, i);
     }

@@ -11,11 +11,6 @@
 
 namespace ashlar::disperse {
 
-/// Whether the file data can be left as a hole.
-inline bool is_all_zeros(const IoBuf& data) {
-  return data.text().find_first_not_of('\0') == std::string_view::npos;
-}
-
 /// Brings stale bricks up to date. It needs at least one brick more than a file needs. Clients and
 /// the self-heal daemon use it. See docs/internals/self-heal.md.
 class Healer final : public HealWork {

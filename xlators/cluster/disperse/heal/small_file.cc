@@ -1,6 +1,7 @@
 // Heals the data and attributes of a file that fits in one heal window, under a single lock.
 #include <fcntl.h>
 
+#include "protocol/encoding/zeros.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
@@ -76,7 +77,7 @@ ChildSet Healer::fill(Call& call, const InodePtr& inode, const Fragments& there,
   const std::vector<IoBuf> fragments =
       encode_payload(group_.codec(), Payload(there.data), sinks, call.priority);
   // Only zeros in the file's data make a hole: a fragment can be all zeros where the file is not.
-  const bool is_empty = is_all_zeros(there.data);
+  const bool is_empty = has_only_zeros(there.data.text());
   const Answers<Write> answers =
       group_.ask_all<Write>(sinks, [&](std::size_t sink) -> Result<Write::Reply> {
         const IoBuf& fragment = fragments[sink];

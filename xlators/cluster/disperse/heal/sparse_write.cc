@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "protocol/encoding/zeros.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
 namespace ashlar::disperse {
@@ -18,7 +19,7 @@ std::vector<FragmentRun> fragment_runs(const Group& group, const IoBuf& data) {
   std::vector<FragmentRun> runs;
   for (std::uint64_t at = 0; at < data.size(); at += step) {
     const std::uint64_t bytes = std::min<std::uint64_t>(step, data.size() - at);
-    const bool is_zeros = is_all_zeros(data.slice(at, bytes));
+    const bool is_zeros = has_only_zeros(data.slice(at, bytes).text());
     if (runs.empty() || runs.back().is_zeros != is_zeros)
       runs.push_back({.begin = group.in_fragment(at), .is_zeros = is_zeros});
     runs.back().end = group.in_fragment(at + bytes);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <string_view>
 
 #include "core/fops.h"
 #include "protocol/names/reserved_names.h"

@@ -27,14 +27,6 @@ inline Result<bool> proves_absence(const Error& failure) {
   return std::unexpected(failure);
 }
 
-template <class F>
-InodePtr inode_of(const F& op) {
-  if constexpr (FdFop<F>)
-    return op.fd ? op.fd->inode() : InodePtr();
-  else
-    return op.loc.inode;
-}
-
 /// A protocol/client that was disconnected while the file migrated cannot reopen it, and says
 /// EBADFD.
 template <class F>
@@ -317,4 +309,5 @@ Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
 
 }  // namespace ashlar::distribute
 
+#include "protocol/fops/effects.h"
 #include "xlators/cluster/distribute/migration/client_once.h"

@@ -12,7 +12,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "core/invariant.h"
 #include "core/reached.h"
@@ -48,10 +47,6 @@ int percent_left(const Space& space, double change_bytes) {
 bool Migrator::is_local_xattr(std::string_view name) {
   if (name.starts_with("trusted.glusterfs.shard.")) return false;
   return xattr_prefixes::has_trait(name, xattr_prefixes::local);
-}
-
-bool Migrator::is_acl(std::string_view name) {
-  return name == keys::acl_access.text || name == keys::acl_default.text;
 }
 
 Migrator::Migrator(const MigratorParts& parts, const Call& call, Policy policy)
@@ -649,7 +644,7 @@ Result<Void> Migrator::copy_xattrs(Job& job, bool acls) {
   TRY(const Dict source, xattrs_at(job, job.source));
   TRY(const Dict target, xattrs_at(job, job.target));
   const auto is_meant = [&](std::string_view name) {
-    return !is_local_xattr(name) && is_acl(name) == acls;
+    return !is_local_xattr(name) && is_acl_xattr(name) == acls;
   };
   Setxattr set{.loc = Loc::of(job.inode)};
   for (const auto& [key, value] : source)

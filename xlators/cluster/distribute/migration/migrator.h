@@ -92,7 +92,6 @@ class Migrator : Component {
  private:
   struct Job;
   static bool is_local_xattr(std::string_view xattr);
-  static bool is_acl(std::string_view xattr);
   static Outcome skip(SkipReason reason, std::string why) {
     return {.verdict = Verdict::skipped, .why = std::move(why), .reason = reason};
   }

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "protocol/keys.h"
+#include "protocol/names/internal_xattrs.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/migrator_job.h"
@@ -142,7 +143,7 @@ Result<Void> Migrator::fill_target(Job& job, const Lookup::Reply& source,
   bool has_acl = false;
   for (const auto& [key, value] : source.xdata) {
     if (!is_xattr(key.text()) || is_local_xattr(key.text())) continue;
-    if (is_acl(key.text()))
+    if (is_acl_xattr(key.text()))
       has_acl = true;
     else
       set.dict.set(key, value);

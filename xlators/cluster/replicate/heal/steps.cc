@@ -174,11 +174,9 @@ Result<InodePtr> HealSteps::changed_names(Call& call, const InodePtr& directory,
   if (!gfid || gfid->is_null())
     return group_.raise(Errno::io, "the brick has no index of changed names");
   const InodePtr index = group_.inodes().intern(*gfid, S_IFDIR);
-  const auto list =
-      group_.wind(child, call, Lookup{.loc = Loc::of(index, directory->gfid().text())});
-  if (list) return group_.inodes().intern(list->stat);
-  if (list.error() == Errno::noent || list.error() == Errno::stale) return InodePtr();
-  return std::unexpected(list.error());
+  const Lookup look{.loc = Loc::of(index, directory->gfid().text())};
+  TRY(const auto list, unless_gone(group_.wind(child, call, look)));
+  return list ? group_.inodes().intern(list->stat) : InodePtr();
 }
 
 /// Whether the child's index of changed names lists the name.

@@ -28,8 +28,7 @@ inline Result<Void> check_alike_empty(Group& group, const Call& call, const Inod
   ChildSet empty, filled;
   for (const std::size_t child : members) {
     const auto names = cluster::names_on(group, own, directory, child);
-    if (!names && names.error() != Errno::noent && names.error() != Errno::stale)
-      return std::unexpected(names.error());
+    if (!names && !is_gone(names)) return std::unexpected(names.error());
     (names && !names->empty() ? filled : empty).add(child);
   }
   if (empty.empty() || filled.empty()) return Void{};

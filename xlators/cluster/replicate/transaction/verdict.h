@@ -83,8 +83,7 @@ Error shortfall(const Group& group, const A& answers) {
   // Only a quorum can tell that a descriptor is unusable.
   if (error == Errno::badfd && !group.quorum().is_met(group.up()))
     return group.raise(Errno::notconn).error();
-  const bool is_absence = error == Errno::noent || error == Errno::stale;
-  if (!is_absence || group.quorum().is_met(lacking)) return error;
+  if (!is_gone(error) || group.quorum().is_met(lacking)) return error;
   return group.raise(Errno::notconn, "too few bricks that have the object can be reached").error();
 }
 

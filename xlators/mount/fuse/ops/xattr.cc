@@ -24,7 +24,7 @@ Result<Void> reply_sized(Request& request, std::string_view bytes, std::size_t s
 
 /// Fails if the mount's options exclude xattrs of this name.
 Result<Void> allowed(const MountOptions& options, std::string_view name, Errno refusal) {
-  if (name.starts_with("system.") && (!options.acl || !front::is_acl_name(name)))
+  if (name.starts_with("system.") && (!options.acl || !is_acl_xattr(name)))
     return fail(Errno::opnotsupp);
   // After ENODATA, ls would ask for the label of every entry.
   if (!options.selinux && name == "security.selinux") return fail(Errno::opnotsupp);

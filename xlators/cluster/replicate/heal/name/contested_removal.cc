@@ -1,7 +1,6 @@
 // Searches an object that heal is about to remove for changes that the other replica lacks.
 #include "xlators/cluster/replicate/heal/name/contested_removal.h"
 
-#include <optional>
 #include <vector>
 
 #include "core/reached.h"
