@@ -20,7 +20,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
 namespace op = cli_protocol::op;
 
 namespace events_exit {

@@ -16,8 +16,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 /// The last line of glusterd's log that reports an error; empty when there is none.
 std::string last_error_of_daemon() {
   std::ifstream log("/var/log/glusterfs/glusterd.log");

@@ -16,7 +16,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
 constexpr int heal_timeout_s = 600;
 
 // --- Words --------------------------------------------------------------------------------------

@@ -23,8 +23,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr int health_unknown = 3;  // the exit status when there is no report
 
 /// With `--watch`, each document takes one line.

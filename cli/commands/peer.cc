@@ -15,8 +15,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 /// The envelope, followed by one text if the command has succeeded.
 Output peer_document(const Reply& reply, std::string_view name, std::string_view value) {
   Element root = envelope(reply);

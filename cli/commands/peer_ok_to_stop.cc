@@ -23,8 +23,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr int stop_refused = 1, stop_undecided = 2;  // exit statuses
 
 struct StopAnswer {

@@ -16,8 +16,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 Parsed parse_peer_label(Session&, Args args) {
   if (args.empty()) return request(cli_protocol::op::peer_labels);
   if (args.size() < 2) return std::unexpected(Refusal::usage());

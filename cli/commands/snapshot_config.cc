@@ -23,8 +23,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 // --- config --------------------------------------------------------------------------------------
 
 constexpr std::string_view hard_limit_word = "snap-max-hard-limit";

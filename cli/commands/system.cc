@@ -18,8 +18,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 Parsed parse_getspec(Session&, Args args) {
   if (args.size() != 1)
     return std::unexpected(Refusal::usage_after("Fetching spec for volume (null) failed"));

@@ -20,8 +20,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Takes "WORD COUNT" off the front of `args`; 0 when the word is not there.
 std::expected<std::int64_t, Refusal> take_count(Args& args, std::string_view word,
                                                 std::int64_t least) {

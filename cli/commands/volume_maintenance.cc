@@ -16,8 +16,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 std::unexpected<Refusal> wrong_options() {
   return std::unexpected(Refusal::usage_after("Error parsing options"));
 }

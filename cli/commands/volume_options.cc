@@ -15,8 +15,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 Parsed confirmed_set_request(Session& session, const std::string& volume, Json options) {
   for (const Json& option : options) {
     TRY_VOID(confirm_option_retention(session, volume, option.value("key", ""),

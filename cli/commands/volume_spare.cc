@@ -13,8 +13,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 Parsed parse_spare(Session&, Args args) {
   if (args.size() == 2 && args[1] == "list")
     return request(cli_protocol::op::volume_list_spares, {{"volname", args[0]}});

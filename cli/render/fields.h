@@ -10,6 +10,8 @@
 
 namespace ashlar::cli {
 
+using Json = nlohmann::json;
+
 /// A reply lacks a field that the protocol promises: a broken invariant between our own programs.
 /// Caught in `Session`, which prints an error.
 class BadReply : public std::runtime_error {

@@ -18,8 +18,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 struct GeorepCell {
   const char *title, *element;  ///< Either is null if the cell is only in the other form.
   std::string value;

@@ -10,8 +10,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 /// The entries that one brick reports as needing heal.
 struct BrickHeals {
   explicit BrickHeals(const Json& brick)

@@ -20,7 +20,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
 using HealthRow = std::vector<std::string>;
 
 /// Names come from users, and must not send control sequences to the terminal.

@@ -12,8 +12,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr std::size_t columns_max = 3;
 
 struct Block {

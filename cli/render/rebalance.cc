@@ -13,8 +13,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 std::string clock(double seconds) {
   const auto whole = static_cast<std::int64_t>(seconds);
   return fmt::format("{:>8}:{:02}:{:02}", whole / 3600, whole / 60 % 60, whole % 60);

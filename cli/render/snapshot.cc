@@ -17,8 +17,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr std::string_view no_snapshots = "No snapshots present\n";
 
 std::string creation_time(const Json& snapshot) {

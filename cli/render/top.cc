@@ -8,8 +8,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 int top_code(std::string_view what) {
   constexpr std::string_view codes[] = {"",        "open",    "read",      "write",
                                         "opendir", "readdir", "read-perf", "write-perf"};

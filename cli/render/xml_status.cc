@@ -8,8 +8,6 @@
 namespace ashlar::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 void add_address(Element& parent, const Json& node) {
   const std::string& kind = text(node, "kind");
   const bool is_brick = kind == "brick";

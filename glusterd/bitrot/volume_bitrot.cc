@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Returns a copy, because the state may change while the operation suspends.
 Outcome<Volume> bitrot_volume(const Services& services, const Fields& fields, bool must_be_on) {
   TRY(const std::string name, fields.text("volname"));

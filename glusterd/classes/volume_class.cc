@@ -15,8 +15,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<Void> check_every_brick_is_up(Services& services, const Volume& volume) {
   if (volume.status != VolumeStatus::started)
     return refuse(fmt::format("Volume {} is not started", volume.name));

@@ -10,6 +10,8 @@
 
 namespace ashlar::glusterd {
 
+using Json = nlohmann::json;
+
 class Fields {
  public:
   /// `object` must outlive this object.

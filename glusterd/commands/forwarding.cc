@@ -14,7 +14,6 @@ namespace {
 namespace op = cli_protocol::op;
 using cli_protocol::Reply;
 using cli_protocol::Request;
-using Json = nlohmann::json;
 
 // Just below the CLI's longest timeout, which is that of heal commands.
 constexpr Nanos long_wait = std::chrono::seconds(595);

@@ -12,8 +12,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 bool is_among(const std::vector<Brick>& bricks, const Brick& brick) {
   return std::ranges::any_of(
       bricks, [&](const Brick& one) { return brick_name(one) == brick_name(brick); });

@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 struct RemoteBrickOp {
   std::string action;
   Volume volume;

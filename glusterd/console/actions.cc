@@ -22,7 +22,6 @@ namespace {
 
 namespace op = cli_protocol::op;
 using cli_protocol::Request;
-using Json = nlohmann::json;
 
 Request action_request(std::string_view operation, Json args, std::string command) {
   return {.op = std::string(operation), .args = std::move(args), .command = std::move(command)};

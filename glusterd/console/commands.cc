@@ -20,8 +20,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr std::uint16_t default_console_port = 9714;
 
 // --- Status -------------------------------------------------------------------------------------

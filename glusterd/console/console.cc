@@ -19,8 +19,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // A page loads nothing from elsewhere, runs no inline script, and cannot be framed. The login page
 // has its style inline, because no other file is served without a token.
 std::string console_headers(bool is_login_page) {

@@ -9,8 +9,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Json options_section(const VolumeRecord& record) {
   Json changed = Json::array();
   for (const auto& [key, value] : record.volume.options) {

@@ -10,8 +10,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 const AccessSettings& access_of(const Services& services) {
   return services.cluster.state().settings.access;
 }

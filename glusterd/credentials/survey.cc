@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 struct SurveyedServer {
   std::string volume, label;
   std::function<Result<Json>(const Json&)> ask;

@@ -9,7 +9,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
 using std::chrono::seconds;
 
 constexpr const char* ports_topic = "ports";

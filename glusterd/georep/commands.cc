@@ -16,8 +16,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<GeorepTarget> georep_target_of(const Fields& fields) {
   GeorepTarget target;
   TRY(target.host, fields.text("host"));

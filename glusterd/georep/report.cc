@@ -12,8 +12,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Json shown_session(const Json& row) {
   return with_members(
       row, {"volume", "secondary", "node", "state", "fault", "last_synced", "lag", "failures"});

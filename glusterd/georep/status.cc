@@ -15,8 +15,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 std::vector<Json> georep_workers_of_pool(Services& services) {
   const auto request = local_request(cli_protocol::op::georep_workers, Json::object());
   std::vector<Json> workers = services.feature<GeorepSupervisor>().workers();

@@ -10,8 +10,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// GlusterFS refuses to start the bricks of a volume that has an option unknown to it.
 bool is_own_option(const std::string& key) {
   const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);

@@ -17,8 +17,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Builds `key: value` lines. Each key gets the prefix of the object that it describes.
 class StateText {
  public:

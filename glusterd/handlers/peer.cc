@@ -15,8 +15,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // Peers from an adopted GlusterFS working directory are listed too, although this node is
 // standalone until it has probed them.
 Json peers_json(const Services& services) {

@@ -11,8 +11,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Refuses a name that the other nodes have only in another case, which is probably a mistake.
 Outcome<Void> check_label_case(const ClusterState& state, const Gfid& node, const std::string& key,
                                const std::string& name) {

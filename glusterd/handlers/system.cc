@@ -6,8 +6,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 std::unexpected<CommandError> unknown() { return refuse(""); }
 
 Outcome<Json> getspec(Services& services, const Fields& fields) {

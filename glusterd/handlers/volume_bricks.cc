@@ -24,8 +24,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // In GlusterFS's XML output, errors of these commands have opErrno 0.
 Outcome<Json> without_number(Outcome<Json> outcome) {
   if (!outcome && outcome.error().op_errno == cli_protocol::op_errno::internal)

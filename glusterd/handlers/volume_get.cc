@@ -11,8 +11,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 std::unexpected<CommandError> no_such_option(std::string text, int op_ret = -1) {
   return std::unexpected(CommandError{.text = std::move(text), .op_errno = 0, .op_ret = op_ret});
 }

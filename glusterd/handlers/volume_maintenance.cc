@@ -13,8 +13,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<Void> check_all(const std::vector<Result<Json>>& answers) {
   for (const Result<Json>& answer : answers)
     if (!answer) return refuse(answer.error());

@@ -23,8 +23,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // --- set, reset --------------------------------------------------------------------------------
 
 bool is_forced(const SetOptions&) { return false; }

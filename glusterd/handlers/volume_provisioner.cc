@@ -12,8 +12,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Asks the bricks whether the path names a directory. Suspends.
 Outcome<Void> check_provisioned_directory(Services& services, const std::string& name,
                                           const std::string& path) {

@@ -18,8 +18,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Returns the volume's task with fresh progress, if it is of the kind `op`. Suspends.
 std::optional<RebalanceTask> current(Services& services, const std::string& volume,
                                      RebalanceOp op) {

@@ -13,8 +13,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 struct Query {
   std::string volume;
   std::string process;

@@ -12,8 +12,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // A heal command: the volume without its plain bricks, and the words after its name.
 struct HealQuery {
   Volume volume;

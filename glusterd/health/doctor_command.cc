@@ -13,8 +13,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 // This is a warning, because the exit status of doctor describes this node alone.
 void check_other_nodes(Services& services, Findings& findings) {
   if (services.pool.others().empty()) return;

@@ -21,7 +21,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 

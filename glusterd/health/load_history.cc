@@ -14,7 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
 using LoadByTime = std::map<std::int64_t, LoadByKind>;
 
 Json history_points(const LoadByTime& loads) {

@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<SetMute> named_mute(const Services& services, const Fields& fields) {
   SetMute command{.now_s = services.lane.wall_time().sec};
   TRY(command.mute.code, fields.text("code"));

@@ -22,8 +22,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// What has not answered within this time counts as down.
 constexpr Nanos stop_answer_wait = std::chrono::seconds(4);
 /// The survey of a set ends after this time, and the answer is then no.

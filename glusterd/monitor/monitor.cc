@@ -23,7 +23,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
 using std::chrono::seconds;
 
 constexpr Nanos disk_timeout = seconds(2);

@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// One row for each node, this one last. `failure` is empty for a node that has succeeded.
 Json node_row(const std::string& name, bool is_up, const std::string& failure) {
   return {{"node", name}, {"is_up", is_up}, {"failure", failure}};

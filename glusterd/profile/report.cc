@@ -5,8 +5,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 ProfileFacts profile_of(const Json& answer) {
   const Json stats = object_in(answer, "cumulative");
   ProfileFacts profile{.read_bytes = number_in(stats, "total_read"),

@@ -7,8 +7,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<Void> check_nfs(const Fields& fields) {
   TRY(const bool is_for_nfs, fields.boolean("nfs"));
   if (!is_for_nfs) return Void{};

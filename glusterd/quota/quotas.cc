@@ -21,8 +21,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 std::string field(KeyName key) { return std::string(key.text); }
 
 Nanos exchange_interval(const Volume& volume) {

@@ -16,8 +16,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// "9 of 10 objects", or "9.2MB of 10.0MB".
 std::string quota_usage_text(const QuotaLimit& limit, std::int64_t used) {
   if (limit.is_objects) return fmt::format("{} of {} objects", used, limit.hard);

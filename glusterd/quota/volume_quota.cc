@@ -17,7 +17,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
 using quota::Account;
 
 /// A directory, user or group that a command names.

@@ -11,8 +11,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// The control socket returns the reply's dictionary as a JSON object.
 s3::GatewayStatus s3_status_of(const nlohmann::json& answer) {
   Dict fields;

@@ -20,8 +20,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Waits briefly for this node's gateway, so that a script can use it at once. Returns what the
 /// administrator should know about it, if anything. Suspends.
 std::string await_s3_gateway(Services& services, const Volume& volume) {

@@ -17,8 +17,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Each stripe of a dispersed file puts this many bytes into each fragment.
 constexpr std::uint64_t fragment_chunk_bytes = 512;
 

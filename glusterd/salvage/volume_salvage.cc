@@ -13,8 +13,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 struct SalvageAnswers {
   Volume volume;
   std::uint64_t count = 0;

@@ -22,8 +22,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// The essential xattrs of the brick whose names depend on the volume.
 std::string volume_xattr_names(const Volume& volume, const Brick& brick) {
   std::vector<std::string> names;

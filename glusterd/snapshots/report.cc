@@ -14,8 +14,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 void check_snapshot_schedule(Services& services, const Volume& volume,
                              const SnapshotSchedule& schedule, Findings& findings) {
   const std::int64_t now_s = services.lane.wall_time().sec;

@@ -18,8 +18,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr Nanos spare_question_wait = std::chrono::seconds(10);
 
 Outcome<Json> ask_spare_question(Services& services, const Gfid& uuid, const Volume& volume,

@@ -15,8 +15,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<Json> add_spare(Services& services, const Fields& fields) {
   TRY(const Volume volume, volume_of(services, fields));
   TRY_VOID(check_may_use_spares(volume));

@@ -19,7 +19,6 @@ namespace ashlar::cli {
 namespace {
 
 namespace op = cli_protocol::op;
-using Json = nlohmann::json;
 
 Parsed parse_console(Session&, Args args) {
   if (args.size() == 1 && args[0] == "status") return request(op::console_status);

@@ -19,7 +19,6 @@ namespace ashlar::cli {
 namespace {
 
 namespace op = cli_protocol::op;
-using Json = nlohmann::json;
 
 Parsed parse_pool_secure(Session& session, Args args) {
   if (args.size() > 1) return std::unexpected(Refusal::usage());

@@ -14,7 +14,6 @@ namespace ashlar::cli {
 namespace {
 
 namespace op = cli_protocol::op;
-using Json = nlohmann::json;
 
 Parsed parse_provisioner(Session&, Args args) {
   if (args.size() == 4 && args[1] == "add")

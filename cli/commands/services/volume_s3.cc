@@ -21,7 +21,6 @@ namespace ashlar::cli {
 namespace {
 
 namespace op = cli_protocol::op;
-using Json = nlohmann::json;
 
 constexpr std::int64_t s3_id_max = UINT32_MAX - 1;
 

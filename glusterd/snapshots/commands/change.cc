@@ -16,8 +16,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 /// Polls until `is_reached` holds, or the time is over. Suspends.
 bool poll_until(Services& services, std::chrono::seconds time,
                 const std::function<bool()>& is_reached) {

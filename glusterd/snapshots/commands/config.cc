@@ -11,8 +11,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Outcome<std::string> optional_volume(const Services& services, const Fields& fields) {
   TRY(std::string name, fields.text("volname"));
   if (name.empty() || services.cluster.state().find(name) != nullptr) return name;

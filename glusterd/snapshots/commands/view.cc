@@ -9,8 +9,6 @@
 namespace ashlar::glusterd {
 namespace {
 
-using Json = nlohmann::json;
-
 Json snapshot_bricks_json(Services& services, const Snapshot& snapshot) {
   const std::vector<SnapshotBrickStatus> status =
       services.feature<Snapshots>().nodes.status(snapshot);
