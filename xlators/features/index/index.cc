@@ -83,6 +83,11 @@ Result<Void> Index::init() {
                                        : bitrot::Request::failed_checkpoint);
     if (const auto done = next(call, op); !done && done.error() != Errno::nosys)
       log_.warning("the checkpoint is incomplete: {}", describe(done.error()));
+    if (is_synced) return;
+    // The set tolerates one failure fewer until a self-heal daemon has verified this brick.
+    CacheInvalidation event;
+    event.xdata.set_int(lag::heal_due, 1);
+    notify_parents(event);
   };
   peer_counts_.load(options_.base);
   return recovery_.start(

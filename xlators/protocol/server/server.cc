@@ -366,6 +366,7 @@ void Server::notify(Xlator&, const Event& event) {
         } else if constexpr (std::same_as<E, CacheInvalidation>) {
           if (one.xdata.contains(name_votes::decision_due_key))
             return stall_watch_.request_decision();
+          if (one.xdata.contains(lag::heal_due)) return stall_watch_.wake_heal_daemons();
           send_callback(one.client.get(), msg::cache_invalidation, body_of(one));
         } else if constexpr (std::same_as<E, RecallLease>) {
           send_callback(one.client.get(), msg::recall_lease, body_of(one));
