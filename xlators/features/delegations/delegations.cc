@@ -109,7 +109,8 @@ class BrickDelegations final : public EveryFopXlator<BrickDelegations> {
   }
   void notify(Xlator& from, const Event& event) override {
     const auto* changed = std::get_if<CacheInvalidation>(&event);
-    if (!changed || changed->client) return Xlator::notify(from, event);
+    if (!changed || changed->client || changed->xdata.contains(lag::heal_due))
+      return Xlator::notify(from, event);
     ++own_changes_;
     table_.recall_outdated(object_key(changed->gfid));
   }

@@ -90,6 +90,7 @@ class SimGroup {
     /// Returns further options of a brick's protocol/server.
     std::function<OptionMap(std::size_t)> server_options = {};
     bool has_thin_arbiter = false;  ///< The last of three bricks is a thin arbiter.
+    bool has_delegations = false;   ///< Bricks have features/delegations above their index.
   };
 
   static constexpr const char* volume_id = "11111111-2222-4333-8444-555555555555";
@@ -128,7 +129,7 @@ class SimGroup {
     if (plan_.has_thin_arbiter && brick == 2)
       spec.push_back({"thin-arbiter", "features/thin-arbiter", {}, {"storage"}});
     spec.push_back({"locks", "features/locks", {}, {spec.back().name}});
-    spec.push_back({"/brick",
+    spec.push_back({plan_.has_delegations ? "index" : "/brick",
                     "features/index",
                     {{"index-base", path + "/.glusterfs/indices"},
                      {"mount-id", "boot-" + std::to_string(one.boots)},
@@ -136,6 +137,11 @@ class SimGroup {
                      {"xattrop-dirty-watchlist", "trusted.afr.dirty"},
                      {"xattrop-pending-watchlist", "trusted.afr.vol-"}},
                     {"locks"}});
+    if (plan_.has_delegations)
+      spec.push_back({"/brick",
+                      "features/delegations",
+                      {{"grant", "none"}, {"lease-file", path + "/.glusterfs/leases"}},
+                      {"index"}});
     spec.push_back({"server",
                     "protocol/server",
                     {{"transport-type", "sim"},

@@ -200,26 +200,27 @@ TEST_F(WriteBackTest, AFailedCheckpointCostsOnlyTheFragmentsWhoseWriteBackHasFai
 
 /// The set tolerates one failure fewer for as long as a brick is unverified.
 TEST_F(WriteBackTest, AFailedCheckpointWakesTheDaemon) {
-  with_each_form([](WriteBackScene& scene) {
-    auto daemon = scene.group.start_client({{"iam-self-heal-daemon", "on"},
-                                            {"node-uuid", SimGroup::node_uuid},
-                                            {"heal-timeout", "3600"}});
-    const auto is_unverified = [&] {
-      const std::string record = scene.group.path(0) + "/.glusterfs/indices/recovery";
-      return read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD, record.c_str())
-          .value()
-          .is_unverified;
-    };
-    settle();
-    scene.append();
-    does_syncfs_fail = true;
-    for (int tenths = 0; tenths < 700 && !is_unverified(); ++tenths) this_fiber::sleep_for(100ms);
-    does_syncfs_fail = false;
-    EXPECT_TRUE(is_unverified());
-    this_fiber::sleep_for(60s);
-    EXPECT_FALSE(is_unverified());
-    daemon->stop();
-  });
+  for (const std::size_t redundancy : {0U, 1U})
+    with({.redundancy = redundancy, .has_delegations = true}, [](WriteBackScene& scene) {
+      auto daemon = scene.group.start_client({{"iam-self-heal-daemon", "on"},
+                                              {"node-uuid", SimGroup::node_uuid},
+                                              {"heal-timeout", "3600"}});
+      const auto is_unverified = [&] {
+        const std::string record = scene.group.path(0) + "/.glusterfs/indices/recovery";
+        return read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD, record.c_str())
+            .value()
+            .is_unverified;
+      };
+      settle();
+      scene.append();
+      does_syncfs_fail = true;
+      for (int tenths = 0; tenths < 700 && !is_unverified(); ++tenths) this_fiber::sleep_for(100ms);
+      does_syncfs_fail = false;
+      EXPECT_TRUE(is_unverified());
+      this_fiber::sleep_for(60s);
+      EXPECT_FALSE(is_unverified());
+      daemon->stop();
+    });
 }
 
 TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt) {
