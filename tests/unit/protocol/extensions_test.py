@@ -26,7 +26,7 @@ ROW = re.compile(r'^ASHLAR_(?:KEY|NAME)\([\w:]+,\s+\w+,\s+"(.+)",\s+\w+,\s+(\w+)
 SHARED = {"ashlar.atomic-put": 2, "ashlar.changed-since": 2, "ashlar.checkpoint": 2, "ashlar.lag.pending": 2,
           "ashlar.names.change": 3, "ashlar.place": 2, "ashlar.rename-expected": 3, "ashlar.unverified-since": 2}
 # These headers name options of translators, or declare the keys of one request that stays within a client.
-BESIDE_THE_TABLE = {"protocol/cluster/generation.h", "protocol/cluster/lag.h",
+BESIDE_THE_TABLE = {"protocol/cluster/generation.h", "protocol/cluster/lag.h", "protocol/cluster/sync_at_close.h",
                     "protocol/mount/failed_changes.h", "protocol/mount/unwritten.h"}
 
 

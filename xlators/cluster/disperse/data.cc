@@ -1,9 +1,9 @@
 // Reads, writes and truncations of files.
 #include <fcntl.h>
 
+#include "protocol/cluster/sync_at_close.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
-#include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/disperse/disperse.h"
 

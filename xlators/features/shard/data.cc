@@ -3,10 +3,10 @@
 #include <mutex>
 #include <shared_mutex>
 
+#include "protocol/cluster/sync_at_close.h"
 #include "protocol/delegation.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
-#include "xlators/cluster/common/sync_at_close.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"

@@ -9,11 +9,11 @@
 
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
+#include "protocol/cluster/sync_at_close.h"
 #include "protocol/compound_keys.h"
 #include "protocol/heal.h"
 #include "protocol/sync_mark.h"
 #include "tests/unit/xlators/cluster/disperse/durability_scene.h"
-#include "xlators/cluster/common/sync_at_close.h"
 
 namespace ashlar::durability {
 namespace {

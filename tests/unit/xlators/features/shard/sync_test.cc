@@ -1,8 +1,8 @@
 // What fsync covers, the order of syncs against power loss, and disks that fail.
+#include "protocol/cluster/sync_at_close.h"
 #include "protocol/keys.h"
 #include "tests/unit/xlators/disk_faults.h"
 #include "tests/unit/xlators/features/shard/sharded_volume.h"
-#include "xlators/cluster/common/sync_at_close.h"
 
 namespace ashlar::shard {
 namespace {
