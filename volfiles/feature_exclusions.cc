@@ -9,6 +9,7 @@
 #include <map>
 
 #include "core/check.h"
+#include "core/text_parts.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -23,7 +24,6 @@ struct Exclusion {
 };
 
 constexpr auto exclusions = std::to_array<Exclusion>({
-#include "core/text_parts.h"
 #include "volfiles/feature_exclusions.inc"
 });
 

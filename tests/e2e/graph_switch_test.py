@@ -215,6 +215,18 @@ def test_the_loss_of_a_closed_file_is_reported_after_add_brick(box):
     check_closed_file_is_remembered(box, "single")
 
 
+@timeout(300)
+def test_the_loss_of_a_closed_file_is_reported_after_a_switch_with_many_cached_inodes(box):
+    """The old graph keeps only 1,024 inodes that the kernel does not refer to."""
+    volume, mount = volume_with_closed_files(box, "single")
+    for number in range(3000):
+        (mount / f"other{number}").touch()
+    with next_graph(mount):
+        volume.set("performance.quick-read", "off")
+    cycle_power(volume, mount, 0)
+    assert_loss_is_reported_once(mount)
+
+
 @timeout(180)
 def test_the_loss_of_a_closed_dispersed_file_is_reported_after_add_brick(box):
     check_closed_file_is_remembered(box, "disperse")

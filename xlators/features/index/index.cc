@@ -77,14 +77,15 @@ Result<Void> Index::init() {
   if (dirty_.includes(keys::afr_dirty.text)) flag_held_locks();
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
-  const auto report = [this](bool is_synced) {
+  const auto report = [this, has_failed = false](bool is_synced) mutable {
     Call call;
     Ipc op = bitrot::request(is_synced ? bitrot::Request::checkpoint
                                        : bitrot::Request::failed_checkpoint);
     if (const auto done = next(call, op); !done && done.error() != Errno::nosys)
       log_.warning("the checkpoint is incomplete: {}", describe(done.error()));
-    if (is_synced) return;
-    // The set tolerates one failure fewer until a self-heal daemon has verified this brick.
+    // The set tolerates one failure fewer until a self-heal daemon has verified this brick. After
+    // the first failure, the daemon retries by itself at growing intervals.
+    if (std::exchange(has_failed, !is_synced) || is_synced) return;
     CacheInvalidation event;
     event.xdata.set_int(lag::heal_due, 1);
     notify_parents(event);

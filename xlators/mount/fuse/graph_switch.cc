@@ -61,6 +61,9 @@ Result<Void> Bridge::switch_to(Graph& next) {
   graph_->wait_unused(lane_.now() + front::switch_timeout);
   from.catch_up();
   lock_requests_.wait_for_all();
+  // The old table would otherwise drop most of these inodes, and their ledgers with them.
+  std::vector<InodePtr> old_inodes;
+  nodes_.for_each([&](Node& node) { old_inodes.push_back(node.inode); });
   move_nodes(next, root);
   // A RELEASE that is still in flight can drop a handle, and an OPEN can reuse its id.
   std::vector<std::pair<std::uint64_t, FdPtr>> open;
@@ -78,6 +81,7 @@ Result<Void> Bridge::switch_to(Graph& next) {
   }
   open.clear();
   front::take_over_ledgers(from, next);
+  old_inodes.clear();
   front::keep_failed_changes(from, sync_errors_);
   std::unique_ptr<GraphUse> old = std::move(graph_);
   graph_ = std::make_unique<GraphUse>();

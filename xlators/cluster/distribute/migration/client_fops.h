@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "core/reply_attributes.h"
+#include "protocol/fops/effects.h"
 #include "protocol/inode_keys.h"
 #include "protocol/streams/relay.h"
 #include "xlators/cluster/distribute/durability.h"
@@ -309,5 +310,4 @@ Result<Void> MigrationClient::undo_chmod(Call& call, F op, Child child) {
 
 }  // namespace ashlar::distribute
 
-#include "protocol/fops/effects.h"
 #include "xlators/cluster/distribute/migration/client_once.h"

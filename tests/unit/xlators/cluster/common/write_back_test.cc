@@ -29,6 +29,7 @@ std::function<void()> on_failure;
 /// The inode number of a file that cannot be read until it has been synced, or 0.
 ino_t unreadable_file = 0;
 bool does_syncfs_fail = false;
+int syncfs_calls = 0;
 /// The inode numbers of the files whose write-back has failed in the background.
 std::set<ino_t> unnoticed;
 
@@ -75,6 +76,7 @@ extern "C" {
   return -1;
 }
 [[gnu::visibility("default")]] int syncfs(int /*fd*/) noexcept {
+  ++syncfs_calls;
   errno = EIO;
   return does_syncfs_fail ? -1 : 0;
 }
@@ -221,6 +223,24 @@ TEST_F(WriteBackTest, AFailedCheckpointWakesTheDaemon) {
       EXPECT_FALSE(is_unverified());
       daemon->stop();
     });
+}
+
+/// The comparison includes a checkpoint, whose failure must not start the next comparison at once.
+TEST_F(WriteBackTest, TheDaemonBacksOffWhileCheckpointsKeepFailing) {
+  with({.has_delegations = true}, [](WriteBackScene& scene) {
+    auto daemon = scene.group.start_client({{"iam-self-heal-daemon", "on"},
+                                            {"node-uuid", SimGroup::node_uuid},
+                                            {"heal-timeout", "3600"}});
+    settle();
+    does_syncfs_fail = true;
+    this_fiber::sleep_for(70s);
+    const int before = syncfs_calls;
+    this_fiber::sleep_for(120s);
+    does_syncfs_fail = false;
+    EXPECT_GT(syncfs_calls - before, 0);
+    EXPECT_LT(syncfs_calls - before, 60);
+    daemon->stop();
+  });
 }
 
 TEST_F(WriteBackTest, ADamagedCopyIsNotReadAndIsHealedThoughNoClientHasBlamedIt) {
