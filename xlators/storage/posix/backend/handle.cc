@@ -22,6 +22,8 @@ void write_hex(char* out, std::uint8_t byte) {
   out[1] = digits[byte & 15];
 }
 
+std::string next_handle_name(const Gfid& gfid) { return gfid.text() + ".next"; }
+
 /// The text of the symbolic link, at most handle_text_max long.
 Result<std::string> read_link(int dirfd, const char* name) {
   char text[handle_text_max + 1];
@@ -154,7 +156,7 @@ Errno Brick::begin_directory_move(const Gfid& gfid, const Gfid& parent,
                                   std::string_view name) const {
   const std::string text = directory_handle_text(parent, name);
   if (text.size() >= handle_text_max) return Errno::nametoolong;
-  const std::string next = gfid.text() + ".next";
+  const std::string next = next_handle_name(gfid);
   const auto create = [&] { return ::symlinkat(text.c_str(), unlink_dir(), next.c_str()) == 0; };
   if (!create() && (errno != EEXIST || ::unlinkat(unlink_dir(), next.c_str(), 0) != 0 || !create()))
     return last_errno();
@@ -162,12 +164,20 @@ Errno Brick::begin_directory_move(const Gfid& gfid, const Gfid& parent,
 }
 
 void Brick::cancel_directory_move(const Gfid& gfid) const {
-  ::unlinkat(unlink_dir(), (gfid.text() + ".next").c_str(), 0);  // the next start removes leftovers
+  ::unlinkat(unlink_dir(), next_handle_name(gfid).c_str(), 0);  // the next start removes leftovers
+}
+
+Result<DirectoryMove> Brick::read_directory_move(const std::string& entry) const {
+  const std::optional<Gfid> gfid = Gfid::parse(entry.substr(0, Gfid::text_length));
+  if (!gfid || entry != next_handle_name(*gfid)) return fail(Errno::inval);
+  TRY(const std::string text, read_link(unlink_dir(), entry.c_str()));
+  TRY(EntryLocation to, parse_directory_handle(text));
+  return DirectoryMove{.gfid = *gfid, .to = std::move(to)};
 }
 
 Result<Void> Brick::end_directory_move(const Gfid& gfid, const Gfid& parent,
                                        std::string_view name) const {
-  const std::string next = gfid.text() + ".next";
+  const std::string next = next_handle_name(gfid);
   if (::renameat(unlink_dir(), next.c_str(), first_level(gfid), HandleName(gfid).c_str()) == 0) {
     directory_changes_.record_change();
     return Void{};

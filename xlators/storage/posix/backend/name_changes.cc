@@ -99,6 +99,25 @@ Result<Void> recover_name(const Brick& brick, const BrickConfig& config, const L
   return retract_name(brick, config, listed);
 }
 
+/// Returns the new names of the directories whose rename has begun and not ended. The file system
+/// journals the new handle ahead of the rename, so this list also covers a power loss.
+std::vector<ListedName> names_of_directory_moves(const Brick& brick, const Log& log) {
+  std::vector<ListedName> names;
+  const Result<std::vector<std::string>> entries = list_directory(".", brick.unlink_dir());
+  if (!entries) {
+    log.warning("cannot list {}/.glusterfs/unlink: {}; run a volume check", brick.path(),
+                describe(entries.error()));
+    return names;
+  }
+  for (const std::string& entry : *entries)
+    if (const Result<DirectoryMove> move = brick.read_directory_move(entry)) {
+      ListedName listed{.gfid = move->gfid, .parent = move->to.parent};
+      move->to.name.copy(listed.name.data(), NAME_MAX);
+      if (listed.is_valid()) names.push_back(listed);
+    }
+  return names;
+}
+
 }  // namespace
 
 void NameChanges::recover(const BrickConfig& config) {
@@ -106,14 +125,13 @@ void NameChanges::recover(const BrickConfig& config) {
             record_directory_mode());  // if it stays missing, the open fails
   const Result<std::vector<std::byte>> content =
       file_.open(brick_.private_dir(), name_changes_path, slots_max * name_slot_bytes, true);
-  if (!content) {
+  if (!content)
     log_.warning("cannot use {}/.glusterfs/{}: {}; run a volume check if the brick crashes",
                  brick_.path(), name_changes_path, describe(content.error()));
-    return;
-  }
-  std::vector<ListedName> left;
+  const std::vector<ListedName> moves = names_of_directory_moves(brick_, log_);
+  std::vector<ListedName> left = moves;
   std::vector<std::size_t> used;
-  for (std::size_t at = 0; at < slots_max; ++at) {
+  for (std::size_t at = 0; content && at < slots_max; ++at) {
     NameSlot slot;
     std::memcpy(&slot, content->data() + (at * name_slot_bytes), sizeof slot);
     if (slot.count != 0) used.push_back(at);
@@ -130,6 +148,7 @@ void NameChanges::recover(const BrickConfig& config) {
       log_.warning("cannot complete the interrupted change of <gfid:{}>/{}: {}; run a volume check",
                    listed.parent.text(), listed.name.data(), describe(done.error()));
   for (const std::size_t at : used) erase(at);
+  for (const ListedName& move : moves) brick_.cancel_directory_move(move.gfid);
 }
 
 void NameChanges::erase(std::size_t slot) const {

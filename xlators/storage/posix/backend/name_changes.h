@@ -14,7 +14,8 @@ namespace ashlar::posix {
 
 /// Handles and back references agree with every name that no NameChange lists. When the brick
 /// starts, it makes them agree with the names that were listed when its previous process ended.
-/// The record is not synced, so it does not cover a power loss. Any thread; everything blocks.
+/// The record is not synced, so after a power loss only the renames of directories are completed,
+/// from their new handles in the unlink directory. Any thread; everything blocks.
 class NameChanges {
  public:
   static constexpr std::size_t slots_max = 64;

@@ -121,6 +121,31 @@ TEST_F(PosixCrashTest, ARenameOfADirectoryIsFinishedByTheNextLookup) {
   });
 }
 
+TEST_F(PosixCrashTest, AStartCompletesTheRenamesOfDirectoriesThatNoRecordLists) {
+  Gfid outer, inner, unmoved;
+  serve([&] {
+    const InodePtr directory = mkdir(root(), "a");
+    outer = directory->gfid();
+    inner = mkdir(directory, "i")->gfid();
+    unmoved = mkdir(root(), "u")->gfid();
+  });
+  const auto next = [&](const Gfid& gfid) {
+    return path(".glusterfs/unlink/" + gfid.text() + ".next");
+  };
+  std::filesystem::create_symlink(directory_handle_text(Gfid::root(), "b"), next(outer));
+  std::filesystem::create_symlink(directory_handle_text(outer, "j"), next(inner));
+  std::filesystem::create_symlink(directory_handle_text(Gfid::root(), "v"), next(unmoved));
+  std::filesystem::create_symlink("damaged", next(Gfid::reserved(100)));
+  std::filesystem::rename(path("a"), path("b"));
+  std::filesystem::rename(path("b/i"), path("b/j"));
+  serve([] {});
+  EXPECT_EQ(link_text(handle(outer)), directory_handle_text(Gfid::root(), "b"));
+  EXPECT_EQ(link_text(handle(inner)), directory_handle_text(outer, "j"));
+  EXPECT_EQ(link_text(handle(unmoved)), directory_handle_text(Gfid::root(), "u"));
+  for (const Gfid& gfid : {outer, inner, unmoved, Gfid::reserved(100)})
+    EXPECT_FALSE(std::filesystem::is_symlink(next(gfid))) << gfid.text();
+}
+
 TEST_F(PosixCrashTest, AStartCompletesTheListedChangesOfNames) {
   options["update-link-count-parent"] = "on";
   Gfid outer, file;
