@@ -10,7 +10,8 @@
     tools/test --release                   every kind of check on this commit; continues where its report ends
     tools/test --release --minutes 150     the same, but stops after this time
     tools/test --release rdma threads      those of these parts or checks that have not passed
-    tools/test --release --report          writes the results into the manual
+    tools/test --release --after COMMIT    repeats on this commit what has not passed on that one, or the named checks
+    tools/test --release --report          writes the results into the manual, and copies the report into the tree
 
 A run is recorded only if it covers a whole check, at its normal size, on a committed tree. A check with a skipped test
 has not passed.
@@ -33,7 +34,8 @@ sys.dont_write_bytecode = True
 
 from deep import release, release_plan  # noqa: E402
 from deep.checks import CAMPAIGN, Check, all_checks  # noqa: E402
-from deep.record import FAILED, NONE, PASSED, PATH, RESULTS_PAGE, SKIPPED, Record, clean_commit  # noqa: E402
+from deep.record import (FAILED, NONE, PASSED, PATH, RESULTS_FILE, RESULTS_PAGE, SKIPPED, Record,  # noqa: E402
+                         clean_commit, git)
 from deep.release_builds import WORK  # noqa: E402
 from deep.report import Report  # noqa: E402
 from deep.runner import ROOT, BuildFailed, Counts, Runner, outcome_of  # noqa: E402
@@ -54,6 +56,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--report", action="store_true", help="run nothing, and show the results")
     parser.add_argument("--release", action="store_true", help="run the release check")
     parser.add_argument("--minutes", type=float, help="with --release: interrupt the checks after this time")
+    parser.add_argument("--after", metavar="COMMIT", help="with --release: add to the report of this earlier commit")
     parser.add_argument("--file", type=Path, help=f"the record of the rotation (default: {PATH}), "
                         f"or the report of the release check (default: {WORK.name}/COMMIT.json)")
     parser.add_argument("-k", dest="word", default="")
@@ -68,6 +71,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--release chooses its own tests and builds; give it without -k, --oldest, --develop and --build")
     if options.minutes is not None and not (options.release and options.minutes > 0):
         parser.error("--minutes needs --release and a positive number")
+    if options.after is not None and not options.release:
+        parser.error("--after needs --release")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
     if options.oldest is not None and not options.oldest > 0:
@@ -168,15 +173,26 @@ def prepare_machine(options: argparse.Namespace) -> bool:
     return True
 
 
+def earlier_commit(name: str, head: str) -> str:
+    commit = git(ROOT, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{name}^{{commit}}").stdout[:12]
+    if not commit or commit == head or git(ROOT, "merge-base", "--is-ancestor", commit, "HEAD").returncode != 0:
+        raise ValueError(f"'{name}' is no ancestor of this commit; give --after the commit of the release check")
+    return commit
+
+
 def check_release(options: argparse.Namespace) -> int:
     deadline = time.monotonic() + 60 * (options.minutes or math.inf)
     if not (options.report and options.file) and (obstacle := obstacle_to_recording(ROOT, "")):
         raise ValueError(f"cannot check a release: {obstacle}")
     commit = clean_commit(ROOT) or ""
-    path = (options.file or WORK / f"{commit}.json").resolve()
+    checked = commit if options.after is None else earlier_commit(options.after, commit)
+    path = (options.file or WORK / f"{checked}.json").resolve()
+    if checked != commit and not path.exists():
+        raise ValueError(f"the report {path} does not exist; copy it there, or name it with --file")
     if options.report:
         results = Report.load(path)
         results.write_into(ROOT / RESULTS_PAGE)
+        results.save(ROOT / RESULTS_FILE)
         return release.summarize(results)
     if path.is_relative_to(ROOT) and not path.is_relative_to(WORK):
         raise ValueError(f"{path} would change the tree under test; put it outside the tree, or into {WORK}")
@@ -186,14 +202,16 @@ def check_release(options: argparse.Namespace) -> int:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise ValueError("a release check is running in this clone; wait for it, or interrupt it") from None
-        steps = list(release_plan.steps_for(commit, options.jobs, not options.no_install))
-        results = release.open_report(path, commit, steps)
-        due = release.due_steps(steps, results, options.names)
+        steps = list(release_plan.steps_for(commit, options.jobs, not options.no_install, seeds_of=checked))
+        results = release.open_report(path, checked, steps)
+        current, due = ((results, release.due_steps(steps, results, options.names)) if checked == commit
+                        else release.repeat_on(commit, results, steps, options.names))
         if due and not prepare_machine(options):
             return 1
-        os.environ.update(release_plan.environment(commit))
+        os.environ.update(release_plan.environment(checked))
         logs = WORK / "logs" / commit
-        scheduler = release.Scheduler(results, path, logs, options.jobs, deadline, lambda: clean_commit(ROOT))
+        scheduler = release.Scheduler(current, lambda: results.save(path), logs, options.jobs, deadline,
+                                      lambda: clean_commit(ROOT))
         scheduler.run(due)
     if scheduler.stop_reason:
         print(f"The release check has stopped because {scheduler.stop_reason}. The same command continues it.")

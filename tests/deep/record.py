@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 PATH = Path("/var/tmp/ashlar-checks/last-passed.tsv")
 RESULTS_PAGE = "docs/reference/testing.md"
+RESULTS_FILE = "tests/release-check.json"  # the report from which that page's table was generated
 NONE = "-"
 PASSED, FAILED, SKIPPED, NOT_RUN = OUTCOMES = ("passed", "failed", "skipped", "not run")
 # A change of these paths leaves the product as it was.
@@ -27,8 +28,8 @@ def git(root: Path, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 def clean_commit(root: Path) -> str | None:
-    """Returns the commit of the work tree, or None if the tree differs from it in more than the page of results."""
-    status = git(root, "status", "--porcelain", "--", ".", f":!{RESULTS_PAGE}")
+    """Returns the commit of the work tree, or None if the tree differs from it in more than the results."""
+    status = git(root, "status", "--porcelain", "--", ".", f":!{RESULTS_PAGE}", f":!{RESULTS_FILE}")
     return None if status.returncode or status.stdout else git(root, "rev-parse", "HEAD").stdout[:12]
 
 

@@ -2,6 +2,7 @@
 
 import signal
 import time
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -13,11 +14,14 @@ from deep.report import BUILD, Report
 POLL_S = 0.05
 
 
+def builds_of(steps: list[Step]) -> dict[str, str]:
+    return {step.name: step.needs[0].name.removeprefix(BUILD) if step.needs else "own" for step in steps}
+
+
 def open_report(path: Path, commit: str, steps: list[Step]) -> Report:
     """Continues the report in this file, or begins one."""
     if not path.exists():
-        return Report(commit, {step.name: step.needs[0].name.removeprefix(BUILD) if step.needs else "own"
-                               for step in steps})
+        return Report(commit, builds_of(steps))
     report = Report.load(path)
     if report.commit != commit:
         raise ValueError(f"{path} is the report of commit {report.commit}; check that commit out, or name another file")
@@ -36,18 +40,33 @@ def due_steps(steps: list[Step], report: Report, names: list[str]) -> list[Step]
             if (step.name in names or parts[step.name] in names) and report.outcome(step.name) != PASSED]
 
 
+def repeat_on(commit: str, report: Report, steps: list[Step], names: list[str]) -> tuple[Report, list[Step]]:
+    """Returns the part of the report for a later commit, and the checks to run there.
+
+    Without names, these are the checks that have failed or were skipped, and have not passed since.
+    """
+    later = next((one for one in report.later if one.commit == commit), Report(commit, {}))
+    due = (due_steps(steps, later, names) if names
+           else [step for step in steps if report.final_outcome(step.name) not in (PASSED, NOT_RUN)])
+    later.checks |= builds_of(due)
+    if due and later not in report.later:
+        report.later.append(later)
+    return later, due
+
+
 def summarize(report: Report) -> int:
-    """Prints the results, and returns the exit status, which is 0 only if every check of the commit has passed."""
-    counts = report.counts(list(report.checks))
+    """Prints the results, and returns the exit status, which is 0 only if every check has passed in the end."""
+    names = {name for one in (report, *report.later) for name in one.checks}
+    counts = Counter(map(report.final_outcome, names))
     print(report.markdown())
     print(", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES))
-    return 0 if counts[PASSED] == len(report.checks) else 1
+    return 0 if counts[PASSED] == len(names) else 1
 
 
 @dataclass
 class Scheduler:
-    report: Report
-    path: Path
+    report: Report  # of the commit that is checked out
+    save: Callable[[], None]
     logs: Path
     jobs: int
     deadline: float  # on the monotonic clock
@@ -58,7 +77,7 @@ class Scheduler:
 
     def run(self, steps: list[Step]) -> None:
         self.logs.mkdir(parents=True, exist_ok=True)
-        self.report.save(self.path)
+        self.save()
         handlers = {number: signal.signal(number, self.stop_at_signal) for number in (*STOP_SIGNALS, signal.SIGHUP)
                     if signal.getsignal(number) != signal.SIG_IGN}
         try:
@@ -111,7 +130,7 @@ class Scheduler:
                     if self.clean_commit() != self.report.commit:
                         run.outcome, self.stop_reason = NOT_RUN, "the tree has changed (see git status)"
                     self.report.runs.append(run)
-                    self.report.save(self.path)
+                    self.save()
                     print(f"== {run.name} {run.outcome} after {run.elapsed_s:.0f} s, with {run.cpu_s:.0f} CPU seconds",
                           *run.problems, sep="\n   ", flush=True)
                 elif self.is_stopping():

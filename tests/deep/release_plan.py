@@ -93,10 +93,11 @@ def row_of(check: Check) -> str:
     return check.name if check.name in NEEDS else check.part
 
 
-def steps_for(commit: str, jobs: int, may_install: bool) -> Iterator[Step]:
+def steps_for(commit: str, jobs: int, may_install: bool, seeds_of: str = "") -> Iterator[Step]:
+    """`seeds_of` is an earlier commit whose histories are to be repeated."""
     *older_releases, last_release = listed_by(ROOT / "tools/build-previous")
     built_by = build_steps(commit, last_release, may_install)
-    checks = release_checks(commit, older_releases)
+    checks = release_checks(seeds_of or commit, older_releases)
     for check in sorted(checks, key=lambda check: (list(NEEDS).index(row_of(check)), not check.is_parallel)):
         needs = NEEDS[row_of(check)]
         directory = DIRECTORIES.get(needs[0], builds.DEVELOP) if needs else builds.DEVELOP

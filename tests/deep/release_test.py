@@ -42,11 +42,35 @@ class Release(unittest.TestCase):
     def check(self, *steps, names=(), deadline=math.inf):
         """Returns the outcomes that the file has afterwards. A file named "change" stands for a change of the tree."""
         report = release.open_report(self.path, COMMIT, steps)
-        scheduler = release.Scheduler(report, self.path, Path("logs"), 2, deadline,
+        scheduler = release.Scheduler(report, lambda: report.save(self.path), Path("logs"), 2, deadline,
                                       lambda: None if Path("change").exists() else COMMIT)
         scheduler.run(release.due_steps(steps, report, names))
         self.report = Report.load(self.path)
         return [self.report.outcome(one.name) for one in steps]
+
+    def repeat(self, commit, *steps, names=()):
+        """Returns the names of the checks that run on the later commit."""
+        report = Report.load(self.path)
+        later, due = release.repeat_on(commit, report, steps, names)
+        release.Scheduler(later, lambda: report.save(self.path), Path("logs"), 2, math.inf, lambda: commit).run(due)
+        self.report = Report.load(self.path)
+        return [one.name for one in due]
+
+    def test_a_later_commit_repeats_the_failures_and_leaves_the_table_as_it_is(self):
+        self.check(step("a"), step("b", "false"), step("c", "false"), step("d", "echo SKIP"))
+        table = self.report.markdown()
+        self.assertEqual(self.repeat("first", step("a"), step("b"), step("c", "echo SKIP"), step("d")), ["b", "c", "d"])
+        self.assertEqual((self.report.final_outcome("c"), release.summarize(self.report)), ("failed", 1))
+        self.assertEqual(self.repeat("second", *map(step, "abcd")), ["c"])
+        self.assertEqual(release.summarize(self.report), 0)
+        for text in (table, "Passed on the later commit `first`: b, d.", "Passed on the later commit `second`: c."):
+            self.assertIn(text, self.report.markdown())
+
+    def test_a_named_check_is_repeated_although_it_has_passed_or_is_new(self):
+        self.check(step("p/a"), step("q"))
+        self.assertEqual(self.repeat("later", step("p/a"), step("p/new", "false"), step("q"), names=["p"]),
+                         ["p/a", "p/new"])
+        self.assertEqual(release.summarize(self.report), 1)
 
     def test_it_continues_after_any_failure(self):
         outcomes = self.check(step("a", "exit 1"), Step("b", lambda: 1 / 0), step("c", "kill -KILL $PPID"), step("d"))

@@ -1,4 +1,5 @@
-"""The report of a release check: one JSON file with every run of every check and build of one commit."""
+"""The report of a release check: one JSON file with every run of every check and build of one commit, and with the
+checks that were repeated on later commits."""
 
 import json
 import os
@@ -6,10 +7,12 @@ import re
 from collections import Counter
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from typing import Any
 
-from deep.record import FAILED, NOT_RUN, OUTCOMES, PASSED
+from deep.record import FAILED, NOT_RUN, OUTCOMES, PASSED, SKIPPED
 
 BUILD = "build/"  # begins the name of a run that builds something
+RUN = re.compile(r'\{\n *"name": .*?\n *\}', re.S)
 GENERATED = re.compile(r"(<!-- begin of the results.*?-->\n).*?(<!-- end of the results -->)", re.S)
 
 
@@ -28,12 +31,17 @@ class Report:
     commit: str
     checks: dict[str, str]  # each check, with the build whose programs it tests
     runs: list[Run] = field(default_factory=list)
+    later: list["Report"] = field(default_factory=list)  # each has only the checks that were repeated on its commit
+
+    @staticmethod
+    def from_json(saved: dict[str, Any]) -> "Report":
+        return Report(saved["commit"], saved["checks"], [Run(**run) for run in saved["runs"]],
+                      [Report.from_json(one) for one in saved["later"]])
 
     @staticmethod
     def load(path: Path) -> "Report":
         try:
-            saved = json.loads(path.read_text())
-            return Report(saved["commit"], saved["checks"], [Run(**run) for run in saved["runs"]])
+            return Report.from_json(json.loads(path.read_text()))
         except (OSError, ValueError, KeyError, TypeError) as error:
             raise ValueError(f"cannot read the report {path} ({error}); name another one with --file") from error
 
@@ -41,7 +49,8 @@ class Report:
         parts = {part: self.cpu_s(names) for part, names in self.parts().items()}
         path.parent.mkdir(parents=True, exist_ok=True)
         with open(f"{path}.new", "w") as draft:
-            json.dump(asdict(self) | {"cpu_s_of_parts": parts}, draft, indent=1)
+            text = json.dumps(asdict(self) | {"cpu_s_of_parts": parts}, indent=1)
+            print(RUN.sub(lambda run: re.sub(r"\n *", " ", run[0]), text), file=draft)  # one line for each run
             draft.flush()
             os.fsync(draft.fileno())
         os.replace(draft.name, path)
@@ -53,6 +62,10 @@ class Report:
             if run.name == name and run.outcome != NOT_RUN and (outcome != FAILED or run.outcome == PASSED):
                 outcome = run.outcome
         return outcome
+
+    def final_outcome(self, name: str) -> str:
+        """Returns the outcome on the latest commit that has run the check. Only a pass supersedes a failure."""
+        return Report(self.commit, {}, [run for report in (self, *self.later) for run in report.runs]).outcome(name)
 
     def counts(self, names: list[str]) -> Counter[str]:
         return Counter(map(self.outcome, names))
@@ -92,6 +105,13 @@ class Report:
                 exceptions.setdefault(title, []).append(name)
         for title, each in sorted(exceptions.items()):
             lines += ["", f"{title}: {', '.join(each)}."]
+        for report in self.later:
+            for outcome in (PASSED, FAILED, SKIPPED):
+                if each := [name for name in report.checks if report.outcome(name) == outcome]:
+                    lines += ["", f"{outcome.capitalize()} on the later commit `{report.commit}`: {', '.join(each)}."]
+        if self.later:
+            repeats_s = sum(run.cpu_s for report in self.later for run in report.runs)
+            lines += ["", f"The repetitions on later commits and their builds took {repeats_s:,.0f} CPU seconds."]
         return "\n".join(lines) + "\n"
 
     def write_into(self, page: Path) -> None:
