@@ -1,7 +1,9 @@
 """Bricks on real file systems that can lose power, fail write-back and develop bad sectors."""
 
+import fcntl
 import os
 import signal
+import struct
 import subprocess
 from xml.etree import ElementTree
 
@@ -26,6 +28,8 @@ FORMS = {
 SHARDS = (("features.shard", "on"), ("features.shard-block-size", "4MB"))
 
 _IN_MEMORY_MIB_MAX = 16384
+_LOOP_SET_STATUS64, _LOOP_GET_STATUS64 = 0x4C04, 0x4C05
+_LOOP_INFO_BYTES, _LOOP_SIZE_LIMIT_AT = 232, 32  # struct loop_info64
 _MKFS = {
     "xfs": ["mkfs.xfs", "-q", "-K", "-i", "size=512"],
     "ext4": ["mkfs.ext4", "-q", "-b", "4096", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"],
@@ -74,7 +78,15 @@ class LoopDisk:
 
     def cut_power(self):
         """Shuts the file system down without writing anything back."""
-        run(["xfs_io", "-x", "-c", "shutdown", self.path])
+        if self.kind != "btrfs":
+            run(["xfs_io", "-x", "-c", "shutdown", self.path])
+            return
+        # Only some kernels can shut btrfs down. A device that has shrunk to one sector rejects all of its requests.
+        with open(run(["findmnt", "-no", "SOURCE", self.path]).stdout.strip(), "rb") as device:
+            status = bytearray(_LOOP_INFO_BYTES)
+            fcntl.ioctl(device, _LOOP_GET_STATUS64, status)
+            struct.pack_into("Q", status, _LOOP_SIZE_LIMIT_AT, 512)
+            fcntl.ioctl(device, _LOOP_SET_STATUS64, status)
 
     def fail_writeback(self):
         """Exhausts the pool below the disk, so that writes to blocks never written before fail."""

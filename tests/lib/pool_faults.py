@@ -99,6 +99,7 @@ class FaultyPool:
     def split_brain(self):
         pair = self.pair
         pair.set("cluster.self-heal-daemon", "off")
+        pair.set("cluster.quorum-type", "none")  # or the outdated brick waits for the other one
         mount = self.first.mount(self.first, "pair")
         (mount / "file").write_text("base")
         for node, path in zip(pair.nodes, pair.bricks):
@@ -113,5 +114,6 @@ class FaultyPool:
         yield Fault("volume pair has files in split brain: 1", "gluster volume heal pair split-brain source-brick",
                     "critical", "AshlarSplitBrain", self.nodes)
         self.first.gluster("volume", "heal", "pair", "split-brain", "source-brick", pair.brick_name(0), "/file")
+        pair.reset("cluster.quorum-type")
         pair.set("cluster.self-heal-daemon", "on")
         self.first.gluster("volume", "heal", "pair")
