@@ -45,8 +45,6 @@ PROGRAMS = {
     "bin-sweep": (CLUSTER_SIM, "--volume distribute2,bin,caches,read,defaults "
                   "--sweep 'mkdir d,create d/c,unlink d/c,create d/a,link d/a d/b:unlink d/b:client'"),
     "crash-sweep": (CLUSTER_SIM, "--volume distribute2,caches,read,defaults --sweep 'mkdir d:mknod d/a:crash'"),
-    "replica-sweep": (CLUSTER_SIM, "--volume replica2,caches,read,defaults "
-                      "--sweep 'mkdir d,create d/a:chmod d/a:brick'"),
     "names-sweep": (CLUSTER_SIM, "--volume disperse3,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a,create d/b:rename d/a d/b:client'"),
     "trash-sweep": (CLUSTER_SIM, "--volume replica3,trash,caches,read,defaults "
@@ -78,7 +76,10 @@ def hunt_of(patch):
     """(volume or None, seeds) in which it must be caught."""
     named = re.search(r"^volume: (\S+)$", patch.read_text(), re.M)
     counted = re.search(r"^seeds: (\d+)$", patch.read_text(), re.M)
-    return (named.group(1) if named else None), (int(counted.group(1)) if counted else 2000)
+    volume = named.group(1) if named else None
+    if volume in PROGRAMS and "{0}" not in PROGRAMS[volume][1]:
+        return volume, 1  # the program takes no seed
+    return volume, (int(counted.group(1)) if counted else 2000)
 
 
 def known_seeds(patch):

@@ -165,6 +165,22 @@ TEST_F(KnownAnswersTest, ClientsThatAppendInTurnDoNotKeepTheLock) {
   });
 }
 
+TEST_F(KnownAnswersTest, TheLockOfAnOpenKeepsOtherWritersOut) {
+  with_directory("replica3", [&](App&, App& other) {
+    App app = mount("opener", "off");  // the recall of a delegation would end the lock too
+    const Loc file = app.at("d/f0"), same = other.at("d/f0");
+    const FdPtr waiting = other.send(Open{.loc = same, .flags = O_RDWR}).fd;
+    this_fiber::sleep_for(5s);
+    Requests& sent = tap(app, 0).requests = {};
+    const FdPtr locked = app.send(Open{.loc = file, .flags = O_WRONLY}).fd;
+    ASSERT_EQ(sent.of("inodelk"), 1U);
+    ASSERT_EQ(sent.of("fxattrop"), 0U);
+    other.write(waiting, "y");
+    other.send(Fsync{.fd = waiting});
+    EXPECT_EQ(sent.of("fxattrop"), 1U) << "the opener has not sent its unlock";
+  });
+}
+
 TEST_F(KnownAnswersTest, OpensStopLockingWhileNoWriteFollowsThem) {
   with_directory("replica3", [&](App& app, App&) {
     const auto locks_of_touch = [&] {
