@@ -29,7 +29,8 @@ SetLocks::Rules Replicate::posix_lock_rules() {
   return {.is_enough = is_enough,
           .is_quorum = is_quorum,
           .term = term,
-          .seek_vote = [this](ChildSet child) { return group_.seek_quorum(child); }};
+          .seek_vote = [this](ChildSet child) { return group_.seek_quorum(child); },
+          .has_vote = [this](ChildSet child) { return group_.quorum().is_met(child); }};
 }
 
 Result<Inodelk::Reply> Replicate::fop(Call& call, Inodelk& op) { return pass_lock(call, op); }

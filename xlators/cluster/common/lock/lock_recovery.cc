@@ -44,11 +44,18 @@ std::vector<ChildSet> SetLocks::holders() const {
   return sets;
 }
 
-/// Whether no other client can have had the locks if these children have kept them.
-bool SetLocks::excludes_others(const LockedFd& locked, ChildSet children) const {
+/// Whether these children can still prove that no other client has had the locks.
+bool SetLocks::may_exclude_others(const LockedFd& locked, ChildSet children) const {
   if (children.empty()) return false;
   return rules_.is_quorum(children, *locked.fd.inode()) ||
          (children == locked.leader && !locked.needs_both && rules_.term() == locked.term);
+}
+
+/// Whether no other client can have had the locks if these children have kept them. A leader needs
+/// its vote for that, because without it this process does not learn of a new term.
+bool SetLocks::excludes_others(const LockedFd& locked, ChildSet children) const {
+  return may_exclude_others(locked, children) &&
+         (rules_.is_quorum(children, *locked.fd.inode()) || rules_.has_vote(children));
 }
 
 bool SetLocks::is_certain(const LockedFd& locked) const {
@@ -67,7 +74,7 @@ void SetLocks::check_for_loss(LockedFd& locked) {
   if (locked.is_lost || locked.locks.empty() || locked.refusers.empty()) return;
   const ChildSet others = group_.all() - locked.refusers;
   const ChildSet usable = (others & locked.holders) | witnesses(locked);
-  if (others.size() >= locked.refusers.size() && excludes_others(locked, usable)) return;
+  if (others.size() >= locked.refusers.size() && may_exclude_others(locked, usable)) return;
   locked.is_lost = true;
   group_.log().warning(
       "too few bricks have kept a lock on <gfid:{}>; its file descriptor now fails with EBADFD, so "
@@ -225,8 +232,9 @@ void SetLocks::keep_vote(LockedFd& locked, ChildSet connected) {
   } else if (locked.leader.empty() || rules_.term() != locked.term) {
     reached("replicate: a lock is in doubt until both bricks have confirmed it");
     locked.needs_both = true;
-  } else if (locked.leader == group_.up()) {
-    rules_.seek_vote(locked.leader);  // a failure shows in the term
+  } else if (locked.leader == live && !rules_.seek_vote(live) && group_.up() == group_.all()) {
+    reached("replicate: both bricks are back, and the only holder of a lock has lost its vote");
+    locked.needs_both = true;
   }
 }
 

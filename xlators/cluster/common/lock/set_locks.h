@@ -38,6 +38,8 @@ class SetLocks {
     std::function<std::optional<std::uint64_t>()> term = [] { return std::nullopt; };
     /// Requests that vote for one child, and returns whether the child has it. Suspends.
     std::function<bool(ChildSet)> seek_vote = {};
+    /// Whether the child has that vote now. Must not suspend.
+    std::function<bool(ChildSet)> has_vote = {};
   };
 
   /// The right to change one owner's locks on a file. It excludes the owner's other requests and
@@ -133,6 +135,7 @@ class SetLocks {
   // lock_recovery.cc: what follows a change of the connections
   ChildSet witnesses(const LockedFd& locked) const;
   ChildSet live_holders(const LockedFd& locked) const;
+  bool may_exclude_others(const LockedFd& locked, ChildSet children) const;
   bool excludes_others(const LockedFd& locked, ChildSet children) const;
   bool is_certain(const LockedFd& locked) const;
   bool confirm(LockedFd& locked);

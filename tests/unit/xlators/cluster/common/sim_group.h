@@ -170,8 +170,9 @@ class SimGroup {
     for (std::size_t brick = 0; brick < size(); ++brick) stop(brick);
   }
 
-  /// protocol/client, a Gate and the group's translator; utime where clients stamp.
-  std::unique_ptr<Graph> start_client(OptionMap more = {}) {
+  /// protocol/client, a Gate and the group's translator; utime where clients stamp. The names of
+  /// its links are those of the hosts, followed by `suffix`, such as "@holder".
+  std::unique_ptr<Graph> start_client(OptionMap more = {}, const std::string& suffix = "") {
     GraphSpec spec;
     XlatorSpec top{"vol-replicate-0", "cluster/replicate", plan_.options, {}};
     if (plan_.redundancy > 0) {
@@ -187,8 +188,9 @@ class SimGroup {
     std::string names;
     XlatorSpec distribute{"vol-dht", "cluster/distribute", {{"min-free-disk", "0"}}, {}};
     for (std::size_t brick = 0; brick < size(); ++brick) {
-      const OptionMap options = {
-          {"transport-type", "sim"}, {"remote-host", host(brick)}, {"remote-subvolume", "/brick"}};
+      const OptionMap options = {{"transport-type", "sim"},
+                                 {"remote-host", host(brick) + suffix},
+                                 {"remote-subvolume", "/brick"}};
       const std::string leaf = "leaf-" + std::to_string(brick);
       spec.push_back({leaf, "protocol/client", options, {}});
       spec.push_back({child(brick), "test/gate", {}, {leaf}});

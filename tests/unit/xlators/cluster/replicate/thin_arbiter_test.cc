@@ -126,6 +126,51 @@ TEST_F(ThinArbiterTest, ALockOnOneBrickIsInDoubtIfTheVoteMayHaveChangedSides) {
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, lose_vote_for_lock));
 }
 
+/// While the idle holder is cut off, the vote changes sides and a rival takes the lock.
+void miss_change_of_vote(SimGroup& group) {
+  const auto graph = group.start_client({}, "@holder"), rival_graph = group.start_client();
+  GroupClient holder(*graph, 1), rival(*rival_graph, 2);
+  const auto set_reachable = [&](std::size_t brick, bool is_reachable) {
+    const std::string link = SimGroup::host(brick) + "@holder";
+    group.network.refuse(link, !is_reachable);
+    if (!is_reachable) group.network.cut(link);
+  };
+  const auto pause = [] { this_fiber::sleep_for(std::chrono::seconds(30)); };
+  pause();
+  make_file(holder, "f", "old");
+  const FdPtr fd = open_file(holder, "f");
+  pause();
+  group.stop(0);
+  pause();
+  EXPECT_TRUE(holder.send(Lk{.fd = fd, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+  for (const std::size_t brick : {0U, 1U, 2U}) set_reachable(brick, false);
+  group.start(0);
+  pause();
+  heal_all(group);
+  pause();
+  group.stop(1);
+  pause();
+  const FdPtr taken = open_file(rival, "f");
+  EXPECT_TRUE(rival.send(Lk{.fd = taken, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
+  EXPECT_TRUE(rival.write(taken, 0, "new"));
+  EXPECT_TRUE(rival.send(Flush{.fd = taken}));
+  group.start(1);
+  pause();
+  heal_all(group);
+  for (const std::size_t brick : {0U, 2U, 1U}) {
+    set_reachable(brick, true);
+    pause();
+  }
+  const auto written = holder.write(fd, 0, "bad");
+  EXPECT_EQ(written ? Errno::ok : written.error().code, Errno::badfd);
+  graph->stop();
+  rival_graph->stop();
+}
+
+TEST_F(ThinArbiterTest, ALockOnOneBrickIsLostIfItsHolderHasMissedAChangeOfTheVote) {
+  REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, miss_change_of_vote));
+}
+
 /// The holder keeps its connection to the thin arbiter, so no daemon can clear the record.
 void delay_renewal_of_vote(SimGroup& group) {
   const auto graph = group.start_client();
