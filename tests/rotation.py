@@ -11,6 +11,7 @@
     tools/test --release --minutes 150     the same, but stops after this time
     tools/test --release rdma threads      those of these parts or checks that have not passed
     tools/test --release --after COMMIT    repeats on this commit what has not passed on that one, or the named checks
+    tools/test --release --merge FILE      adds the results of another clone or machine to the report
     tools/test --release --report          writes the results into the manual, and copies the report into the tree
 
 A run is recorded only if it covers a whole check, at its normal size, on a committed tree. A check with a skipped test
@@ -57,6 +58,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--release", action="store_true", help="run the release check")
     parser.add_argument("--minutes", type=float, help="with --release: interrupt the checks after this time")
     parser.add_argument("--after", metavar="COMMIT", help="with --release: add to the report of this earlier commit")
+    parser.add_argument("--merge", type=Path, metavar="FILE", help="with --release: run nothing, and add this report")
     parser.add_argument("--file", type=Path, help=f"the record of the rotation (default: {PATH}), "
                         f"or the report of the release check (default: {WORK.name}/COMMIT.json)")
     parser.add_argument("-k", dest="word", default="")
@@ -71,8 +73,10 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--release chooses its own tests and builds; give it without -k, --oldest, --develop and --build")
     if options.minutes is not None and not (options.release and options.minutes > 0):
         parser.error("--minutes needs --release and a positive number")
-    if options.after is not None and not options.release:
-        parser.error("--after needs --release")
+    if (options.after is not None or options.merge) and not options.release:
+        parser.error("--after and --merge need --release")
+    if options.merge and (options.names or options.report or options.minutes):
+        parser.error("--merge runs nothing; give it without parts, --report and --minutes")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
     if options.oldest is not None and not options.oldest > 0:
@@ -204,6 +208,10 @@ def check_release(options: argparse.Namespace) -> int:
             raise ValueError("a release check is running in this clone; wait for it, or interrupt it") from None
         steps = list(release_plan.steps_for(commit, options.jobs, not options.no_install, seeds_of=checked))
         results = release.open_report(path, checked, steps)
+        if options.merge:
+            results.merge(Report.load(options.merge))
+            results.save(path)
+            return release.summarize(results)
         current, due = ((results, release.due_steps(steps, results, options.names)) if checked == commit
                         else release.repeat_on(commit, results, steps, options.names))
         if due and not prepare_machine(options):

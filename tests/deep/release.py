@@ -45,12 +45,10 @@ def repeat_on(commit: str, report: Report, steps: list[Step], names: list[str]) 
 
     Without names, these are the checks that have failed or were skipped, and have not passed since.
     """
-    later = next((one for one in report.later if one.commit == commit), Report(commit, {}))
+    later = report.later_on(commit)
     due = (due_steps(steps, later, names) if names
            else [step for step in steps if report.final_outcome(step.name) not in (PASSED, NOT_RUN)])
     later.checks |= builds_of(due)
-    if due and later not in report.later:
-        report.later.append(later)
     return later, due
 
 

@@ -72,6 +72,15 @@ class Release(unittest.TestCase):
                          ["p/a", "p/new"])
         self.assertEqual(release.summarize(self.report), 1)
 
+    def test_a_merge_adds_each_run_of_the_same_commit_once(self):
+        built, a, b = (Run(name, "passed", 1, 1, "m", []) for name in ("build/x", "a", "b"))
+        report = Report(COMMIT, {"a": "x", "b": "x"}, [built, a])
+        other = Report(COMMIT, report.checks, [built, b], [Report("later", {"a": "x"}, [a])])
+        for _ in range(2):
+            report.merge(other)
+        self.assertEqual((report.runs, report.later), ([built, a, b], other.later))
+        self.assertRaisesRegex(ValueError, "cannot be merged", report.merge, other.later[0])
+
     def test_it_continues_after_any_failure(self):
         outcomes = self.check(step("a", "exit 1"), Step("b", lambda: 1 / 0), step("c", "kill -KILL $PPID"), step("d"))
         self.assertEqual(outcomes, ["failed", "failed", "failed", "passed"])

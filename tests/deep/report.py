@@ -55,6 +55,21 @@ class Report:
             os.fsync(draft.fileno())
         os.replace(draft.name, path)
 
+    def merge(self, other: "Report") -> None:
+        """Adds the runs that this report lacks."""
+        if other.commit != self.commit:
+            raise ValueError(f"a report of commit {other.commit} cannot be merged into one of commit {self.commit}")
+        self.checks |= other.checks
+        self.runs += [run for run in other.runs if run not in self.runs]
+        for report in other.later:
+            self.later_on(report.commit).merge(report)
+
+    def later_on(self, commit: str) -> "Report":
+        """Returns the part for a later commit, and adds it if it is new."""
+        if commit not in (report.commit for report in self.later):
+            self.later.append(Report(commit, {}))
+        return next(report for report in self.later if report.commit == commit)
+
     def outcome(self, name: str) -> str:
         """Returns the outcome of the latest complete run. Only a pass supersedes a failure."""
         outcome = NOT_RUN
@@ -109,8 +124,7 @@ class Report:
             for outcome in (PASSED, FAILED, SKIPPED):
                 if each := [name for name in report.checks if report.outcome(name) == outcome]:
                     lines += ["", f"{outcome.capitalize()} on the later commit `{report.commit}`: {', '.join(each)}."]
-        if self.later:
-            repeats_s = sum(run.cpu_s for report in self.later for run in report.runs)
+        if repeats_s := sum(run.cpu_s for report in self.later for run in report.runs):
             lines += ["", f"The repetitions on later commits and their builds took {repeats_s:,.0f} CPU seconds."]
         return "\n".join(lines) + "\n"
 
