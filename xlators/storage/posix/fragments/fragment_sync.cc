@@ -79,6 +79,8 @@ Result<Void> store_synced_mark(const Node& file, const std::optional<SyncMark>& 
   mark.left_behind = left_behind;
   mark.is_rolled_back &= mark.synced == point;
   mark.synced = point;
+  // Release 0.4.0 does not read the times of a synced fragment, and they take room in the inode.
+  if (mark.stamp) mark.first_write_s = mark.last_write_s = 0;
   Result<Void> stored = store_mark(file, mark);
   if (!is_out_of_space(stored)) return stored;
   // A fragment without a mark, or with neither a stamp nor times, counts as being on the disk too.
@@ -229,6 +231,7 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     // Without a base, the mark is all that would vouch for the fragment after a power loss.
     if (!mark.base || !mark.synced) return Void{};
     mark.synced.reset();
+    if (mark.stamp) mark.first_write_s = mark.last_write_s = brick.fragment_epochs().get()->time_s;
     return store_mark_durably(file, mark, sync);
   }
   if (xdata.contains(disperse_keys::mark_failed)) {
