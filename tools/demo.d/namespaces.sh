@@ -87,11 +87,16 @@ run_inside() {
 }
 
 stop_namespaces() {
-  local pid
+  local pid mounts deadline=$((SECONDS + 30))
   if mountpoint -q "$mnt"; then umount "$mnt" 2>/dev/null || umount -l "$mnt"; fi
   if pid=$(holder); then
+    mounts=$(readlink "/proc/$pid/ns/mnt" || echo none)
     kill -KILL "$pid"
-    while [[ -e /proc/$pid/ns/net ]] && holder >/dev/null; do sleep 0.1; done
+    # The daemons end after the holder, and have the demo's mounts until then.
+    while grep -qxF "$mounts" <(readlink /proc/[0-9]*/ns/mnt 2>/dev/null); do
+      ((SECONDS < deadline)) || fail "the demo's processes have not ended after 30 seconds; run --stop again later"
+      sleep 0.1
+    done
   fi
   while [[ $form == full ]] && mountpoint -q "$dir"; do umount "$dir" 2>/dev/null || umount -l "$dir"; done
 }
