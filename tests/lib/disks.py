@@ -104,8 +104,9 @@ class LoopDisk:
         """
         assert self.kind == "btrfs"
         self.sync()
-        found = subprocess.run(["grep", "-abFo", marker, self.image], capture_output=True, check=False).stdout
-        offsets = [int(line.split(b":")[0]) for line in found.splitlines()]
+        found = subprocess.run(["grep", "-abFo", "-e", marker, self.image], capture_output=True, check=False)
+        assert found.returncode in (0, 1), found.stderr
+        offsets = [int(line.split(b":")[0]) for line in found.stdout.splitlines()]
         with open(self.image, "r+b") as image:
             for offset in offsets:
                 os.pwrite(image.fileno(), bytes([marker[0] ^ 0xFF]), offset)
