@@ -30,6 +30,7 @@
 #include "protocol/brick/security_xattrs.h"
 #include "protocol/heal.h"
 #include "protocol/recovery/record.h"
+#include "protocol/recovery/requests.h"
 #include "rpc/rdma/module.h"
 
 namespace ashlar::glusterd {
@@ -423,8 +424,8 @@ bool has_shards(const std::vector<Brick>& bricks) {
 
 namespace {
 
-/// Makes the brick unverified with the checkpoint 0. Clients then read from the other bricks of its
-/// set, and self-heal compares all of their files with it.
+/// Makes the brick count as reverted, because it lacks synced changes too. Clients then read from
+/// the other bricks of its set, and self-heal compares all of their files with it.
 Outcome<Void> mark_unverified(const Brick& brick) {
   const std::string index = brick.path + "/.glusterfs/indices/";
   for (const std::string& directory : {brick.path + "/.glusterfs", index})
@@ -432,8 +433,9 @@ Outcome<Void> mark_unverified(const Brick& brick) {
       return refuse(
           fmt::format("Failed to create directory {}. Reason: {}", directory, reason(errno)));
   const std::string file = index + RecoveryRecord::file_name;
-  Errno code =
-      overwrite_sector(file, RecoveryRecord{.is_unverified = true}.encode(), SyncPolicy::none);
+  RecoveryRecord record{.is_unverified = true};
+  record.checkpoint_s = peer_counts::reverted_checkpoint_s;
+  Errno code = overwrite_sector(file, record.encode(), SyncPolicy::none);
   if (code == Errno::ok) code = sync_file_system(index);  // also the new directories
   if (code == Errno::ok) return Void{};
   return refuse(fmt::format("Failed to write {}. Reason: {}", file, describe(code)));

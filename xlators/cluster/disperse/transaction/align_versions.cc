@@ -118,10 +118,11 @@ bool HeldLock::align_attributes(ChildSet with_same_data, const Answers<Lookup>& 
 }
 
 /// The bricks on which the directory has no version although their disks were not replaced: heal
-/// has just created it, or they have lost the first change of the root.
+/// has just created it, or they have lost the first change of the root. A reverted brick may have
+/// lost any number of synced changes, so its root proves nothing.
 ChildSet HeldLock::with_empty_directory() const {
   ChildSet bricks = without_earlier_state();
-  for (const std::size_t child : answered_& group_.unverified())
+  for (const std::size_t child : (answered_ & group_.unverified()) - group_.reverted())
     if (seen_[child].version.is_zero() && !seen_[child].is_unfilled()) bricks.add(child);
   return bricks;
 }
