@@ -14,13 +14,14 @@ from lib.shell import wait_for
 from lib.volume import Volume
 
 FILES = 8000
+CHECKED_FILES = 40_000  # an optimized build must take several seconds for them, or it shows no progress
 FILES_PER_DIRECTORY = 40
 
 
-def filled_volume(box):
+def filled_volume(box, files=FILES):
     volume = Volume.create(box.node(), options=[("qos.background-share", "5")])
     only_ashlar(volume, "has other crawlers")
-    prefill.fill(volume, FILES, b"old", FILES_PER_DIRECTORY)
+    prefill.fill(volume, files, b"old", FILES_PER_DIRECTORY)
     volume.start()
     return volume
 
@@ -121,7 +122,7 @@ def interrupt_check(volume, *mode):
 
 @timeout(400)
 def test_a_check_continues_after_a_kill_and_keeps_its_findings(box):
-    volume = filled_volume(box)
+    volume = filled_volume(box, CHECKED_FILES)
     (volume.brick / prefill.name_of(7, FILES_PER_DIRECTORY)).unlink()
     whole = volume_check.check(volume)
     assert len(whole["finding"]) == 1 and not whole["continued"]
@@ -133,7 +134,7 @@ def test_a_check_continues_after_a_kill_and_keeps_its_findings(box):
 
 @timeout(400)
 def test_a_repair_continues_after_a_kill(box):
-    volume = filled_volume(box)
+    volume = filled_volume(box, CHECKED_FILES)
     nameless = volume.brick / prefill.name_of(7, FILES_PER_DIRECTORY)
     gfid = volume_check.gfid_of(nameless)
     nameless.unlink()
@@ -147,7 +148,7 @@ def test_a_repair_continues_after_a_kill(box):
 
 @timeout(400)
 def test_a_repair_continues_neither_a_report_nor_a_scan_from_before_a_restart_of_a_brick(box):
-    volume = filled_volume(box)
+    volume = filled_volume(box, CHECKED_FILES)
     interrupt_check(volume)
     assert not volume_check.check(volume, "repair", status=0)["continued"]
 

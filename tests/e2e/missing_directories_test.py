@@ -97,8 +97,11 @@ def a_listing_has_the_directories_that_their_hashed_brick_lacks_but_no_leftovers
         remove_copy(brick, f"p/{name}")
     rename_copy(next(brick for brick in volume.bricks if brick not in (old, new)), "p/old", "p/new")
 
-    assert sorted(os.listdir(mount(volume) / "p")) == ["empty", "old", "used"]
-    assert not (removed / "p/removed").exists() and not (new / "p/new").exists()
+    top = mount(volume)
+    listed = sorted(os.listdir(top / "p"))
+    assert listed == ["empty", "old", "removed", "used"], listed
+    assert [name for name in sorted(names) if (top / "p" / name).exists()] == listed
+    assert not (new / "p/new").exists()
 
 
 def test_remove_brick_hides_no_directory_that_a_full_brick_lacks(box):

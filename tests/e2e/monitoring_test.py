@@ -92,9 +92,12 @@ def test_metrics_follow_bricks_heals_and_traffic(box):
     assert any(writes in line for line in compact) and not any(line.endswith(" 0") for line in compact)
 
     node.gluster("volume", "profile", "vol", "start")
-    (mount / "profiled").write_bytes(b"x" * 100_000)
-    written = "ashlar_brick_written_bytes_total"
-    wait_for("the bytes", lambda: metrics(node)[written].get(of_brick(volume, 2), 0) >= 100_000)
+
+    def are_bytes_counted():
+        (mount / "profiled").write_bytes(b"x" * 100_000)  # the bricks start to count just after the command
+        return metrics(node)["ashlar_brick_written_bytes_total"].get(of_brick(volume, 2), 0) >= 100_000
+
+    wait_for("the bytes", are_bytes_counted)
     assert any('fop="WRITE"' in labels for labels in metrics(node)["ashlar_brick_fops_total"])
 
 

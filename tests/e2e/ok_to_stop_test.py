@@ -237,7 +237,10 @@ def test_a_deleted_open_file_keeps_the_bricks_that_it_still_needs(box):
             os.fsync(file.fileno())
             os.unlink(mount / "scratch")
             wait_until_ok(third, first)
+            first.gluster("volume", "heal", name, "disable")  # or the daemon restores the copy at once
             kill_brick(volume, 0)
+            (copy,) = (volume.bricks[0] / ".glusterfs/unlink").glob("????????-????-????-????-????????????")
+            copy.unlink()
             first.gluster("volume", "start", name, "force")
             await_obstacles(third, second, {("deleted-file-open", name)})
             wait_until_ok(third, first)
@@ -247,5 +250,6 @@ def test_a_deleted_open_file_keeps_the_bricks_that_it_still_needs(box):
             file.write(b" and more")
             os.fsync(file.fileno())
             assert os.pread(file.fileno(), 99, 0) == b"data and more"
+        first.gluster("volume", "heal", name, "enable")
         wait_until_ok(third, second)
         first.gluster("volume", *replace)
