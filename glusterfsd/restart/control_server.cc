@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/graph_walk.h"
 #include "glusterfsd/restart/await_message.h"
 
 namespace ashlar {
@@ -21,7 +22,7 @@ constexpr Nanos commit_timeout = std::chrono::seconds(20);
 /// Returns the names of the translators whose bricks are connected, one in each line.
 std::string connected_bricks(const Graph& graph) {
   std::string names;
-  for (const auto& xlator : graph.xlators()) {
+  for (const Xlator* xlator : translators_of(graph)) {
     if (xlator->type() != "protocol/client") continue;
     const NoSuspend here;
     StateDump state;

@@ -294,6 +294,15 @@ def test_a_new_replica_does_not_hide_the_loss_of_a_closed_file(box):
 
 
 @timeout(240)
+def test_a_traced_client_reports_the_loss_of_a_closed_file_after_a_new_replica(box):
+    volume, mount = volume_with_closed_files(box, "replica2", [("diagnostics.trace-sample", "1")])
+    add_replica(volume, mount)
+    cycle_power(volume, mount, 0, 1)
+    volume.wait_until_healed()
+    assert_loss_is_reported_once(mount)
+
+
+@timeout(240)
 def test_a_closed_file_survives_a_new_replica_and_one_power_loss_without_a_report(box):
     volume, mount = volume_with_closed_files(box, "replica2")
     add_replica(volume, mount)

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "core/check.h"
+#include "core/graph_walk.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"
@@ -54,7 +55,7 @@ std::vector<Xlator*> namesakes(const Graph& graph, const Graph& other) {
 
 /// Returns null unless the parent of `brick` is a replica set or a disperse set.
 const Xlator* set_of(const Xlator& brick) {
-  for (const Xlator* parent : brick.parents())
+  for (const Xlator* parent : parents_of(brick))
     if (parent->type() == "cluster/replicate" || parent->type() == "cluster/disperse")
       return parent;
   return nullptr;
@@ -64,17 +65,20 @@ bool has_missed(const Xlator& brick, Inode& inode) {
   const Xlator* const set = set_of(brick);
   const Account* const account = set ? ledger::find_account(inode, *set) : nullptr;
   if (!account) return false;
-  const auto position = std::ranges::find(set->children(), &brick) - set->children().begin();
+  const auto position =
+      std::ranges::find(set->children(), brick.index(), &Xlator::index) - set->children().begin();
   return account->missed.children().contains(static_cast<std::size_t>(position));
 }
 
 /// The translator that reports a known loss of `keeper` in the next graph, or null. If `keeper` has
 /// left the volume, its parent does so, unless another brick may have the changes.
 const Xlator* reporter_for(const Xlator& keeper, const std::vector<Xlator*>& heirs, Inode& inode) {
-  if (heirs[keeper.index()] || keeper.parents().empty()) return heirs[keeper.index()];
-  const Xlator& parent = *keeper.parents().front();
+  if (heirs[keeper.index()] || parents_of(keeper).empty()) return heirs[keeper.index()];
+  const Xlator& parent = *parents_of(keeper).front();
   for (const Xlator* other : parent.children())
-    if (keeper.children().empty() && other != &keeper && !has_missed(*other, inode)) return nullptr;
+    if (keeper.children().empty() && other->index() != keeper.index() &&
+        !has_missed(without_span(*other), inode))
+      return nullptr;
   return reporter_for(parent, heirs, inode);
 }
 
@@ -92,7 +96,7 @@ void take_over_accounts(const Graph& from, const std::vector<Xlator*>& heirs,
     // A new brick has missed all changes, and its heal may copy from a brick that has lost them.
     const Xlator* const set = brick ? set_of(*heirs[index]) : heirs[index];
     for (std::size_t child = 0; set && child < set->children().size(); ++child) {
-      const Xlator& member = *set->children()[child];
+      const Xlator& member = without_span(*set->children()[child]);
       const Xlator* const before = predecessors[member.index()];
       if (set_of(member) && (!before || has_missed(*before, old)))
         ledger::account_of(inode, *set).missed.add(ledger::ChildSet::of(child));
@@ -167,7 +171,7 @@ bool has_unwritten_changes(Graph& graph, const Gfid& file) {
   const NoSuspend here;
   Call call;
   Ipc op = unwritten::request(file);
-  return std::ranges::any_of(graph.xlators(), [&](const std::unique_ptr<Xlator>& xlator) {
+  return std::ranges::any_of(translators_of(graph), [&](Xlator* xlator) {
     if (std::ranges::count(unwritten::xlator_types, xlator->type()) == 0) return false;
     const Result<Ipc::Reply> reply = xlator->fop(call, op);
     return !reply || reply->xdata.contains(unwritten::file_key);
@@ -202,7 +206,7 @@ void take_over_ledgers(Graph& from, Graph& next) {
       Ledger::of(inode).written_shards()->try_emplace(gfid, shard);
     }
   });
-  for (const auto& old : from.xlators())
+  for (Xlator* old : translators_of(from))
     if (auto* heir = dynamic_cast<ledger::Heir*>(heirs[old->index()]))
       if (heirs[old->index()]->type() == old->type()) heir->take_over(*old);
 }

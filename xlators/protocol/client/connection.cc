@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "core/graph_walk.h"
 #include "core/process.h"
 #include "protocol/cluster/generation.h"
 #include "rpc/shm/link.h"
@@ -115,9 +116,9 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
 
 std::vector<ProtocolClient*> ProtocolClient::all_bricks() const {
   std::vector<ProtocolClient*> bricks;
-  for (const std::unique_ptr<Xlator>& xlator : graph().xlators())
+  for (Xlator* xlator : translators_of(graph()))
     // NOLINTNEXTLINE(*-static-cast-downcast): the type name identifies the class
-    if (xlator->type() == type()) bricks.push_back(static_cast<ProtocolClient*>(xlator.get()));
+    if (xlator->type() == type()) bricks.push_back(static_cast<ProtocolClient*>(xlator));
   return bricks;
 }
 
@@ -338,8 +339,8 @@ Dict ProtocolClient::handshake_dict() {
   for (const ProtocolClient* leaf : all_bricks())
     if (!leaf->options_.generation.empty()) bricks.append(leaf->name()).append(" ");
   if (!bricks.empty()) dict.set_text(late_clients::graph_bricks, bricks);
-  for (const XlatorSpec& set : graph().spec())
-    if (set.type == "cluster/replicate" && std::ranges::count(set.children, name()) != 0)
+  for (const Xlator* parent : parents_of(*this))
+    if (const XlatorSpec& set = graph().spec()[parent->index()]; set.type == "cluster/replicate")
       dict.set_int(late_clients::replica_count,
                    std::ssize(set.children) - (set.options.contains("thin-arbiter") ? 1 : 0));
   dict.set_int(sync_keys::counts_writes, 1);

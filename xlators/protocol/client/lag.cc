@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/graph_walk.h"
 #include "core/reached.h"
 #include "core/report.h"
 #include "protocol/keys.h"
@@ -121,7 +122,7 @@ void LagWatch::announce_departure() {
   request.set_text(lag::left_brick, client_.name());
   request.set_int(lag::session, session_);
   for (ProtocolClient* brick : client_.all_bricks())
-    if (brick != &client_ && std::ranges::equal(brick->parents(), client_.parents()))
+    if (brick != &client_ && parents_of(*brick) == parents_of(client_))
       brick->lag_.send_check(request);
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/graph_walk.h"
 #include "core/invariant.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/mount/unwritten.h"
@@ -27,7 +28,7 @@ bool ends_write_lock(const Node& node, const Flock& lock) {
 
 void send_to_each(Graph& graph, std::string_view type, Ipc op) {
   Call call;
-  for (const auto& xlator : graph.xlators())
+  for (Xlator* xlator : translators_of(graph))
     if (xlator->type() == type)
       invariant(xlator->fop(call, op).has_value(), "a request within the client cannot fail");
 }

@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 
+#include "core/graph_walk.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
 #include "xlators/mount/front/handover.h"
@@ -182,7 +183,7 @@ Result<std::shared_ptr<Pause::Work>> Pause::run_until(Nanos deadline, void (Paus
 void Pause::sync_early(Work& work) {
   Graph& graph = *bridge_.graph_->graph;
   Xlator* below = &graph.top();
-  for (const auto& xlator : graph.xlators())
+  for (const Xlator* xlator : translators_of(graph))
     if (xlator->type() == "performance/write-behind" && !xlator->children().empty())
       below = xlator->children().front();
   const std::vector<OpenFile> files = open_files();

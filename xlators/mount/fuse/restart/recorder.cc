@@ -3,6 +3,7 @@
 
 #include <cstring>
 
+#include "core/graph_walk.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
@@ -23,7 +24,7 @@ void await_written(Graph& graph, Gfid file, Nanos deadline) {
   Call call{.deadline = deadline};
   Ipc op = unwritten::request(file);
   op.xdata.set_int(unwritten::await_key, 1);
-  for (const std::unique_ptr<Xlator>& xlator : graph.xlators())
+  for (Xlator* xlator : translators_of(graph))
     if (xlator->type() == "performance/write-behind")
       (void)xlator->fop(call, op);  // has_unwritten_changes() asks for the answer again
 }

@@ -1,5 +1,6 @@
 // Heals a name under which a child has an object without a gfid.
 #include "core/graph.h"
+#include "core/graph_walk.h"
 #include "core/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
@@ -12,8 +13,8 @@ namespace {
 /// A directory must have the same gfid on all subvolumes. This asks the bricks of the other sets
 /// directly, because a lookup in such a set could wait for a lock. Suspends.
 bool is_only_in_this_set(const Group& group, Call& call, const Loc& place) {
-  for (const std::unique_ptr<Xlator>& set : group.xlator().graph().xlators()) {
-    if (set.get() == &group.xlator() ||
+  for (const Xlator* set : translators_of(group.xlator().graph())) {
+    if (set == &group.xlator() ||
         (set->type() != "cluster/replicate" && set->type() != "cluster/disperse"))
       continue;
     for (Xlator* brick : set->children()) {
