@@ -34,6 +34,9 @@ def test_every_program_and_the_health_report_show_the_version(box):
     assert "gluster" in programs
     for program in programs:
         text = node.run([box.ours.program(program), "--version"]).stdout
+        if program == "ashlar-csi":  # GlusterFS has no such program
+            assert text.split() == [program, version()], text
+            continue
         # Scripts for GlusterFS read the second word.
         assert text.split()[:2] == ["glusterfs", "10.3"] and f"Ashlar {version()}" in text, (program, text)
     assert [one["version"] for one in health(node)[1]["nodes"]] == [version()]
