@@ -71,7 +71,9 @@ def test_a_frozen_brick_makes_calls_wait(box):
 
 def test_a_brick_that_was_given_up_is_taken_back(box):
     """Frozen for longer than the ping timeout: the connection is dropped and made anew, the open file goes on."""
-    volume, mount = box.mounted_volume(volume_options=[("network.ping-timeout", "2")])
+    # By default, the ping timeout also ends the wait for a reconnect.
+    volume, mount = box.mounted_volume("xlator-option=vol-client-0.ashlar.reconnect-wait=42",
+                                       volume_options=[("network.ping-timeout", "2")])
     only_ashlar(volume, "fails such calls at once")
     writer = Writer(mount / "file")
     writer.start()

@@ -61,8 +61,9 @@ def check_files(box, server):
         assert mine.stat().st_size == len(data) and mine.read_bytes() == data
         os.truncate(mine, 5 * MIB + 3)
         assert other.read_bytes() == data[: 5 * MIB + 3]
+        assert cuts_of(volume) == (2 if writer is ours else 0)  # with the new size, and after the shards have gone
         os.truncate(other, 30 * MIB)
-        assert cuts_of(volume) == (2 if writer is ours else 0)  # before the shards go, and with the new size
+        assert cuts_of(volume) == (2 if writer is ours else 1)  # our extension first discards data beyond the end
         assert mine.stat().st_size == 30 * MIB
         assert mine.read_bytes() == data[: 5 * MIB + 3] + bytes(25 * MIB - 3)
         assert sorted(os.listdir(reader.path)) == ["image"]

@@ -35,7 +35,7 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
     '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed'])
 test('cluster-sim-appends', cluster_sim, timeout: 300,
-  args: ['--volume', 'disperse3+outages,appends', '--seeds', '5-5',
+  args: ['--volume', 'disperse3+outages,appends', '--seeds', '23-23',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])
 test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
   args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'the outdated server boots first',
