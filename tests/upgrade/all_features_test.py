@@ -17,7 +17,8 @@ from lib.pool import connected
 from lib.shell import wait_for
 from upgrade.previous import has_older_pool_version, previous_release, previous_version, try_newer_command
 
-NEW_FEATURES = {"secured", "handles"}  # No release before 0.4.0 can switch them on.
+# No release before 0.4.0 can switch the first two on, and none before 0.5.0 the others.
+NEW_FEATURES = {"secured", "handles", "s3-policies", "s3-versions", "s3-object-lock", "s3-lifecycle"}
 
 
 class RollingUpgrade(Event):
