@@ -160,11 +160,6 @@ struct EntryLocation {
 std::string directory_handle_text(const Gfid& parent, std::string_view name);
 /// errors  inval: `text` is not the target of a directory handle
 Result<EntryLocation> parse_directory_handle(std::string_view text);
-/// The rename of a directory, as its new handle in the unlink directory describes it.
-struct DirectoryMove {
-  Gfid gfid;
-  EntryLocation to;
-};
 
 struct BrickConfig {
   std::string name;  ///< Of the xlator, for errors.
@@ -271,9 +266,11 @@ class Brick {
                                   std::string_view name) const;
   /// Removes the new handle, after the rename has failed. cost  1 syscall
   void cancel_directory_move(const Gfid& gfid) const;
-  /// Reads an entry of the unlink directory that begin_directory_move() has left there.
-  /// errors  inval: it is another kind of entry · cost  at most 1 syscall
-  Result<DirectoryMove> read_directory_move(const std::string& entry) const;
+  /// The directory for which begin_directory_move() has left this entry in the unlink directory.
+  /// Returns nothing for another kind of entry.
+  static std::optional<Gfid> moving_directory(const std::string& entry);
+  /// Reads the new name from that entry. cost  1 syscall
+  Result<EntryLocation> read_directory_move(const Gfid& gfid) const;
   /// Also succeeds if there was no handle. Removes the object's checksums too. cost  1 syscall
   Errno remove_handle(const Gfid& gfid) const;
   /// Removes the file's handle, and then calls `remove_name`, which returns as a system call does.

@@ -255,7 +255,7 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
   TRY(const auto entries, list_directory(".", unlink_.get()));
   const auto is_needed = [&](const std::string& entry) {
     if (entry.starts_with("ashlar-")) return true;  // the state of other translators
-    if (read_directory_move(entry)) return true;    // NameChanges completes it
+    if (moving_directory(entry)) return true;       // NameChanges completes it
     const std::optional<Gfid> gfid = Gfid::parse(entry);
     if (!config_.may_hold_files) return gfid && has_deleted(*gfid);
     // A file with a further link has not lost its name.

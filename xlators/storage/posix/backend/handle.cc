@@ -167,12 +167,14 @@ void Brick::cancel_directory_move(const Gfid& gfid) const {
   ::unlinkat(unlink_dir(), next_handle_name(gfid).c_str(), 0);  // the next start removes leftovers
 }
 
-Result<DirectoryMove> Brick::read_directory_move(const std::string& entry) const {
+std::optional<Gfid> Brick::moving_directory(const std::string& entry) {
   const std::optional<Gfid> gfid = Gfid::parse(entry.substr(0, Gfid::text_length));
-  if (!gfid || entry != next_handle_name(*gfid)) return fail(Errno::inval);
-  TRY(const std::string text, read_link(unlink_dir(), entry.c_str()));
-  TRY(EntryLocation to, parse_directory_handle(text));
-  return DirectoryMove{.gfid = *gfid, .to = std::move(to)};
+  return gfid && entry == next_handle_name(*gfid) ? gfid : std::nullopt;
+}
+
+Result<EntryLocation> Brick::read_directory_move(const Gfid& gfid) const {
+  TRY(const std::string text, read_link(unlink_dir(), next_handle_name(gfid).c_str()));
+  return parse_directory_handle(text);
 }
 
 Result<Void> Brick::end_directory_move(const Gfid& gfid, const Gfid& parent,

@@ -100,7 +100,8 @@ Result<Void> recover_name(const Brick& brick, const BrickConfig& config, const L
 }
 
 /// Returns the new names of the directories whose rename has begun and not ended. The file system
-/// journals the new handle ahead of the rename, so this list also covers a power loss.
+/// journals the new handle ahead of the rename, so this list also covers a power loss. An entry
+/// with invalid content is removed. One that cannot be read stays for the next start.
 std::vector<ListedName> names_of_directory_moves(const Brick& brick, const Log& log) {
   std::vector<ListedName> names;
   const Result<std::vector<std::string>> entries = list_directory(".", brick.unlink_dir());
@@ -109,12 +110,24 @@ std::vector<ListedName> names_of_directory_moves(const Brick& brick, const Log& 
                 describe(entries.error()));
     return names;
   }
-  for (const std::string& entry : *entries)
-    if (const Result<DirectoryMove> move = brick.read_directory_move(entry)) {
-      ListedName listed{.gfid = move->gfid, .parent = move->to.parent};
-      move->to.name.copy(listed.name.data(), NAME_MAX);
-      if (listed.is_valid()) names.push_back(listed);
+  for (const std::string& entry : *entries) {
+    const std::optional<Gfid> gfid = Brick::moving_directory(entry);
+    if (!gfid) continue;
+    const Result<EntryLocation> to = brick.read_directory_move(*gfid);
+    ListedName listed{.gfid = *gfid};
+    if (to) {
+      listed.parent = to->parent;
+      to->name.copy(listed.name.data(), NAME_MAX);
     }
+    if (to && listed.is_valid()) {
+      names.push_back(listed);
+      continue;
+    }
+    const Errno code = to ? Errno::inval : to.error().code;
+    log.warning("cannot complete the rename in {}/.glusterfs/unlink/{}: {}; run a volume check",
+                brick.path(), entry, describe(code));
+    if (!is_storage_error(code)) brick.cancel_directory_move(*gfid);
+  }
   return names;
 }
 
@@ -128,7 +141,7 @@ void NameChanges::recover(const BrickConfig& config) {
   if (!content)
     log_.warning("cannot use {}/.glusterfs/{}: {}; run a volume check if the brick crashes",
                  brick_.path(), name_changes_path, describe(content.error()));
-  const std::vector<ListedName> moves = names_of_directory_moves(brick_, log_);
+  std::vector<ListedName> moves = names_of_directory_moves(brick_, log_);
   std::vector<ListedName> left = moves;
   std::vector<std::size_t> used;
   for (std::size_t at = 0; content && at < slots_max; ++at) {
@@ -143,10 +156,14 @@ void NameChanges::recover(const BrickConfig& config) {
     return recover_name(brick_, config, listed).has_value();
   };
   while (std::erase_if(left, recovers) > 0) reached("posix: a start completes a change of names");
-  for (const ListedName& listed : left)
-    if (const Result<Void> done = recover_name(brick_, config, listed); !done)
-      log_.warning("cannot complete the interrupted change of <gfid:{}>/{}: {}; run a volume check",
-                   listed.parent.text(), listed.name.data(), describe(done.error()));
+  for (const ListedName& listed : left) {
+    const Result<Void> done = recover_name(brick_, config, listed);
+    if (done) continue;
+    log_.warning("cannot complete the interrupted change of <gfid:{}>/{}: {}; run a volume check",
+                 listed.parent.text(), listed.name.data(), describe(done.error()));
+    if (is_storage_error(done.error().code))  // the next start tries this rename again
+      std::erase_if(moves, [&](const ListedName& move) { return move.gfid == listed.gfid; });
+  }
   for (const std::size_t at : used) erase(at);
   for (const ListedName& move : moves) brick_.cancel_directory_move(move.gfid);
 }

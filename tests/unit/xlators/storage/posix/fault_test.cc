@@ -23,6 +23,7 @@ struct Faults {
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
+  std::atomic<const char*> unreadable_link = nullptr;  ///< The end of its name.
   std::atomic<int> list_errno = 0;
   std::atomic<bool> is_frozen = false, is_blocked = false;
 } faults;
@@ -54,6 +55,7 @@ int __real_fdatasync(int fd);
 ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
 ssize_t __real_flistxattr(int fd, char* list, size_t size);
 int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
+ssize_t __real_readlinkat(int dirfd, const char* name, char* text, size_t size);
 
 int __wrap_fsync(int fd) {
   ++faults.full_syncs;
@@ -86,6 +88,12 @@ int __wrap_fsetxattr(int fd, const char* name, const void* value, size_t size, i
   return is_named(name, faults.unwritable_xattr) ? fail_with(ENOSPC)
                                                  : __real_fsetxattr(fd, name, value, size, flags);
 }
+ssize_t __wrap_readlinkat(int dirfd, const char* name, char* text, size_t size) {
+  const char* faulty = faults.unreadable_link;
+  return faulty && std::string_view(name).ends_with(faulty)
+             ? fail_with(EIO)
+             : __real_readlinkat(dirfd, name, text, size);
+}
 }
 // NOLINTEND(bugprone-reserved-identifier)
 
@@ -99,7 +107,7 @@ class PosixFaultTest : public PosixTest {
   void TearDown() override {
     faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
     faults.bad_sector = -1;
-    faults.unreadable_xattr = faults.unwritable_xattr = nullptr;
+    faults.unreadable_xattr = faults.unwritable_xattr = faults.unreadable_link = nullptr;
     PosixTest::TearDown();
   }
   void become(const std::string& client, int connection = 0) {
@@ -132,6 +140,23 @@ TEST(FileRead, AnErrorAfterGoodBytesIsAnError) {
   EXPECT_EQ(read_fully(file.get(), buffer.data(), page, offset), static_cast<ssize_t>(page));
   EXPECT_EQ(read_fully(file.get(), buffer.data(), 2 * page, offset), -EIO);
   ::munmap(memory, page);
+}
+
+TEST_F(PosixFaultTest, AnInterruptedRenameOfADirectorySurvivesStartsWithReadErrors) {
+  Gfid gfid;
+  serve([&] { gfid = mkdir(root(), "a")->gfid(); });
+  const std::string text = gfid.text(), next = path(".glusterfs/unlink/" + text + ".next");
+  std::filesystem::create_symlink(directory_handle_text(Gfid::root(), "b"), next);
+  std::filesystem::rename(path("a"), path("b"));
+  for (const char* link : {".next", text.c_str()}) {
+    faults.unreadable_link = link;
+    serve([] {});
+    faults.unreadable_link = nullptr;
+    ASSERT_TRUE(std::filesystem::is_symlink(next)) << link;
+  }
+  serve([] {});
+  EXPECT_EQ(link_text(handle(gfid)), directory_handle_text(Gfid::root(), "b"));
+  EXPECT_FALSE(std::filesystem::is_symlink(next));
 }
 
 TEST_F(PosixFaultTest, AWriteBackErrorReachesEachWriterOnce) {
