@@ -21,11 +21,11 @@ namespace ashlar::cli {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-constexpr std::string_view origin = "gluster";
+constexpr std::string_view error_origin = "gluster";
 
 std::unexpected<Error> not_connected(std::string_view where, int error) {
   return fail(
-      Errno::notconn, origin,
+      Errno::notconn, error_origin,
       fmt::format("cannot reach glusterd at {}: {}; is it running?", where, std::strerror(error)));
 }
 
@@ -35,11 +35,11 @@ Result<Void> wait_for(int fd, short events, Clock::time_point deadline) {
     const auto left =
         std::chrono::duration_cast<std::chrono::milliseconds>(deadline - Clock::now()).count();
     if (left <= 0)
-      return fail(Errno::timedout, origin, "glusterd did not reply in time; raise --timeout");
+      return fail(Errno::timedout, error_origin, "glusterd did not reply in time; raise --timeout");
     pollfd waiting{.fd = fd, .events = events, .revents = 0};
     const int ready = poll(&waiting, 1, static_cast<int>(std::min<std::int64_t>(left, 1 << 30)));
     if (ready > 0) return Void{};
-    if (ready < 0 && errno != EINTR) return fail(Errno::io, origin, std::strerror(errno));
+    if (ready < 0 && errno != EINTR) return fail(Errno::io, error_origin, std::strerror(errno));
   }
 }
 
@@ -61,7 +61,7 @@ Result<Descriptor> connect_unix(const std::string& path, Clock::time_point deadl
   address.sun_family = AF_UNIX;
   if (path.size() >= sizeof address.sun_path)
     return fail(
-        Errno::notconn, origin,
+        Errno::notconn, error_origin,
         fmt::format("socket path {} is longer than {} bytes; give a shorter --glusterd-sock", path,
                     sizeof address.sun_path - 1));
   std::copy(path.begin(), path.end(), address.sun_path);
@@ -81,10 +81,10 @@ Result<Descriptor> connect_tcp(const std::string& host, Connection::Family famil
   const std::string port = std::to_string(cli_protocol::management_port);
   if (const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &found); error != 0)
     return fail(
-        Errno::notconn, origin,
+        Errno::notconn, error_origin,
         fmt::format("cannot resolve {}: {}; check --remote-host", host, gai_strerror(error)));
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, &freeaddrinfo);
-  Error last(Errno::notconn, origin);
+  Error last(Errno::notconn, error_origin);
   for (const addrinfo* at = addresses.get(); at != nullptr; at = at->ai_next) {
     Descriptor socket(::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     if (!socket) continue;
@@ -121,7 +121,7 @@ Result<std::string> receive_message(const Descriptor& socket, Clock::time_point 
     if (count > 0) {
       received.append(chunk.data(), static_cast<std::size_t>(count));
     } else if (count == 0) {
-      return fail(Errno::notconn, origin, "glusterd closed the connection without an answer");
+      return fail(Errno::notconn, error_origin, "glusterd closed the connection without an answer");
     } else if (errno != EAGAIN && errno != EINTR) {
       return not_connected("its socket", errno);
     }

@@ -16,7 +16,7 @@ volfiles_lib = shared_library('ashlar-volfiles',
     'option_input.cc', 'option_support.cc', 'text_file.cc', 'brick_place.cc',
     'volume.cc', 'volume_options.cc', 'geometry.cc', 'feature_exclusions.cc'),
   volume_options_inc, feature_exclusions_inc,
-  override_options: off_data_path,
+  override_options: is_development ? simulated : off_data_path,
   include_directories: root_inc,
   dependencies: [core_dep, fmt_dep],
   install: true)

@@ -14,14 +14,14 @@ mount_anew() {
   echo "remounted to empty the client's cache: all $(wc -l <"$dir/checksums") files have the right checksums"
 }
 
-# Commits this source tree to a new repository.
+# Commits the manual and some sources of this tree to a new repository.
 prepare_repository() {
   local origin=$dir/local/origin
   mkdir "$origin"
-  (cd "$root" && tar --exclude=.git --exclude='./build*' --exclude-tag-all=.ashlar-demo -cf - .) | tar -xf - -C "$origin"
+  tar -C "$root" --exclude-tag-all=.ashlar-demo -cf - core docs rpc | tar -xf - -C "$origin"
   git -C "$origin" init -q
   git -C "$origin" -c core.safecrlf=false add -A
-  git -C "$origin" -c user.name=demo -c user.email=demo@example.org commit -q -m "All sources"
+  git -C "$origin" -c user.name=demo -c user.email=demo@example.org commit -q -m "Add the manual and the core"
 }
 
 # What people do with a file system; every step is checked.
@@ -31,21 +31,21 @@ clone_repository() {
   echo "cloned a Git repository of $(git -C "$mnt/src" ls-files | wc -l) files; git fsck finds nothing wrong"
 }
 
-# Unpacks 5,000 files; the brick, if one may, dies after the first thousand.
+# Unpacks 3,000 files. If the volume has redundancy, a brick is killed after the first 300.
 unpack_files() {
   local files=$dir/local/files
   mkdir "$files" "$mnt/files"
   (
     cd "$files" || exit
-    seq 200000 | split -a 4 -d -l 40 - f
+    seq 120000 | split -a 4 -d -l 40 - f
     for folder in {00..99}; do mkdir "$folder" && mv f??"$folder" "$folder"; done
   )
-  tar -C "$files" -cf "$dir/local/files.tar" .
-  echo "unpacking an archive of 5000 files with tar"
+  tar -C "$files" --sort=name -cf "$dir/local/files.tar" .
+  echo "unpacking an archive of 3000 files with tar"
   tar -C "$mnt/files" -xf "$dir/local/files.tar" &
   local tar=$!
   if [[ $spare -gt 0 ]]; then
-    until [[ $(find "$mnt/files" -type f | wc -l) -ge 1000 ]]; do sleep 0.05; done
+    until [[ -e $mnt/files/10 ]] || ! kill -0 "$tar" 2>/dev/null; do sleep 0.05; done
     kill -0 "$tar" 2>/dev/null || fail "tar was done before the brick could be killed"
     kill_brick b2
     echo "killed brick b2 while tar was writing, as if its server had crashed; tar continues on the other bricks"
@@ -58,7 +58,7 @@ unpack_files() {
 go_on_working() {
   mv "$mnt/files" "$mnt/renamed"
   rm -r "$mnt/renamed/07"
-  echo "renamed their directory, and removed 50 of them"
+  echo "renamed their directory, and removed 30 of them"
   git -C "$mnt/src" gc -q
   git -C "$mnt/src" fsck --strict
   echo "ran git gc on the repository; git fsck finds nothing wrong"

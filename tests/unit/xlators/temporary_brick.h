@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/check.h"
@@ -28,11 +29,24 @@ class TemporaryBrick {
     path_.clear();
   }
   ~TemporaryBrick() {
-    std::error_code ignored;  // what is left lies in a temporary directory
-    if (exists()) std::filesystem::remove_all(path_, ignored);
+    if (exists()) remove(path_);
   }
   TemporaryBrick(const TemporaryBrick&) = delete;
   TemporaryBrick& operator=(const TemporaryBrick&) = delete;
+
+  /// Removes a brick. Most of its 256 directories of handles are empty, and rmdir removes such a
+  /// directory with one system call, where remove_all needs ten.
+  static void remove(const std::string& brick) {
+    constexpr std::string_view digits = "0123456789abcdef";
+    std::string directory = brick + "/.glusterfs/00";
+    for (const char high : digits)
+      for (const char low : digits) {
+        directory.replace(directory.size() - 2, 2, {high, low});
+        ::rmdir(directory.c_str());
+      }
+    std::error_code ignored;  // what is left lies in a temporary directory
+    std::filesystem::remove_all(brick, ignored);
+  }
 
   bool exists() const { return !path_.empty(); }
   const std::string& path() const { return path_; }

@@ -18,7 +18,7 @@ struct Word {
 
 // A negated option selects the kernel's default, relatime. lazytime has no effect here, because it
 // concerns the bricks' file systems.
-constexpr std::array words = {
+constexpr std::array atime_words = {
     Word{"atime", MOUNT_ATTR_RELATIME, MOUNT_ATTR__ATIME},
     Word{"noatime", MOUNT_ATTR_NOATIME, MOUNT_ATTR__ATIME},
     Word{"relatime", MOUNT_ATTR_RELATIME, MOUNT_ATTR__ATIME},
@@ -38,8 +38,8 @@ AtimeFlags AtimeFlags::take_from(std::string& options) {
   std::string others;
   for (std::string_view rest = options; !rest.empty();) {
     const std::string_view option = take_until(rest, ',');
-    const auto* word = std::ranges::find(words, option, &Word::name);
-    if (word != words.end()) {
+    const auto* word = std::ranges::find(atime_words, option, &Word::name);
+    if (word != atime_words.end()) {
       flags.set = (flags.set & ~word->clear) | word->set;
       flags.clear = (flags.clear & ~word->set) | word->clear;
     } else {

@@ -18,6 +18,7 @@
 
 #include "core/graph.h"
 #include "core/real_lane.h"
+#include "tests/unit/xlators/temporary_brick.h"
 #include "xlators/storage/posix/backend/backend.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -50,10 +51,7 @@ class PosixTest : public testing::Test {
     }
     return true;
   }
-  void TearDown() override {
-    std::error_code ignored;  // what is left lies in a temporary directory
-    std::filesystem::remove_all(brick, ignored);
-  }
+  void TearDown() override { TemporaryBrick::remove(brick); }
 
   /// Runs `body` on a fiber with the brick started; stops the brick after it.
   void serve(const std::function<void()>& body) {
