@@ -6,6 +6,9 @@ what was cut off (docs/internals/migration.md).
 """
 
 import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from interop.handover_test import bring_up, shut_down
 from lib.case import timeout
@@ -14,6 +17,7 @@ from lib.clients import Worker
 from lib.kinds import for_kinds
 from lib.missed_removal import check_missed_removal
 from lib.rebalance import add_brick, data_files, wait_until_theirs_is_done
+from lib.shell import wait_for
 from lib.trees import assert_same, make_mixed_tree, make_tree, manifest
 from lib.volume import Volume
 
@@ -39,6 +43,45 @@ def _rebalance_under(box, server, client):
 @timeout(300)
 def test_our_client_works_while_they_rebalance(box):
     _rebalance_under(box, box.theirs, box.ours)
+
+
+@timeout(300)
+def test_our_client_finds_the_files_that_their_rebalance_has_yet_to_migrate(box):
+    """GlusterFS gives a directory the commit hash while its files still wait in a queue."""
+    volume = Volume.create(box.node(box.theirs), bricks=2)
+    theirs = volume.node.mount(volume.node, volume.name)
+    (theirs / "d").mkdir()
+    names = [f"f{number}" for number in range(400)]
+    for name in names:
+        (theirs / "d" / name).write_text(name)
+    add_brick(volume)
+    new_brick = volume.bricks[2]
+
+    def has_commit_hash():
+        try:
+            of_volume = int(os.getxattr(new_brick, "trusted.glusterfs.dht.commithash").rstrip(b"\0"))
+            ranges = [os.getxattr(brick / "d", "trusted.glusterfs.dht") for brick in volume.bricks]
+            return all(int.from_bytes(one[:4], "big") == of_volume for one in ranges)
+        except OSError:  # the rebalance has not come that far
+            return False
+
+    def kill_rebalance():
+        wait_for("the commit hash of the directory", has_commit_hash, poll_s=0.002)
+        for pid in volume.node.pids("glusterfs"):
+            if b"rebalance" in Path(f"/proc/{pid}/cmdline").read_bytes():
+                os.kill(pid, signal.SIGKILL)
+
+    with ThreadPoolExecutor() as pool:  # the command returns only some time after the start
+        killed = pool.submit(kill_rebalance)
+        volume.node.gluster("volume", "rebalance", volume.name, "start", "force", check=False)
+        killed.result()
+    ours = box.node(box.ours, glusterd=False).mount(volume.node, volume.name)
+    before = set(os.listdir(new_brick / "d"))
+    for name in names:
+        with open(ours / "d" / name, "a+") as file:
+            file.seek(0)
+            assert file.read() == name
+    assert set(os.listdir(new_brick / "d")) > before, "no name lacked its linkto file"
 
 
 @timeout(300)

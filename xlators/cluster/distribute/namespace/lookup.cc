@@ -104,7 +104,9 @@ Result<Place> NameLookup::look(Call& call, const Loc& loc, Child hashed,
       const Errno code = answer.error().code;
       if (code == Errno::noent && range) {
         TRY(const bool is_current, missed_in_range(call, loc, hashed, *range, answer.error()));
-        return Place{.hashed = hashed, .has_stale_layout = !is_current};
+        return Place{.hashed = hashed,
+                     .has_stale_layout = !is_current,
+                     .is_from_glusterfs = !answer.error().xdata.contains(keys::preop_check_failed)};
       }
       if (code != Errno::noent && code != Errno::notconn && code != Errno::nodata)
         return std::unexpected(std::move(answer).error());
@@ -219,6 +221,19 @@ Result<Place> NameLookup::confirm_miss(Call& call, const Loc& loc, Place place, 
                   describe(loc), retry_limits::layout_changes));
 }
 
+/// Whether the parent's commit hash guarantees that no other subvolume has the name. GlusterFS's
+/// rebalance writes that hash while files still wait for their migration, and for their linkto
+/// files. On its bricks, a miss is therefore final only if the volume has never been rebalanced.
+/// Suspends; cost 0, or 1 round trip for the first miss after a change of the layout
+Result<bool> NameLookup::is_miss_final(Call& call, const InodePtr& parent, const Layout& layout,
+                                       const Place& miss) {
+  if (!state_of(*parent).has_later_commit) {
+    TRY_VOID(directories_.refresh_layout(call, inodes().root()));
+    state_of(*parent).has_later_commit = true;
+  }
+  return !must_look_everywhere(layout) && (!miss.is_from_glusterfs || context_.commit_hash == 0);
+}
+
 Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
   TRY(const LayoutPtr layout, directories_.complete_layout(call, loc.parent));
   const std::optional<Child> hashed = layout->child_at(rules_.hash(loc.name));
@@ -230,11 +245,9 @@ Result<Place> NameLookup::find(Call& call, const Loc& loc, const Dict& xdata) {
     place = look(call, loc, *hashed, range, xdata);
     if (place && place->has_stale_layout) {
       place = look_with_fresh_layout(call, loc, xdata);
-    } else if (place && !place->exists() && !state_of(*loc.parent).has_later_commit) {
-      TRY_VOID(directories_.refresh_layout(call, inodes().root()));
-      state_of(*loc.parent).has_later_commit = true;
-      if (range && must_look_everywhere(*layout))
-        place = look(call, loc, *hashed, std::nullopt, xdata);
+    } else if (place && !place->exists()) {
+      TRY(const bool is_final, is_miss_final(call, loc.parent, *layout, *place));
+      if (range && !is_final) place = look(call, loc, *hashed, std::nullopt, xdata);
     }
     if (place && !place->exists() && place->is_consistent && place->is_unconfirmed)
       place = confirm_miss(call, loc, *std::move(place), xdata);

@@ -47,6 +47,8 @@ class NameLookup : Component {
                      const Dict& xdata);
   Result<bool> missed_in_range(Call& call, const Loc& loc, Child hashed, const Range& range,
                                const Error& miss);
+  Result<bool> is_miss_final(Call& call, const InodePtr& parent, const Layout& layout,
+                             const Place& miss);
   Result<Place> look_with_fresh_layout(Call& call, const Loc& loc, const Dict& xdata);
   Result<Place> confirm_miss(Call& call, const Loc& loc, Place place, const Dict& xdata);
   Result<Place> follow(Call& call, const Loc& loc, Child hashed, const Dict& xdata);

@@ -13,13 +13,14 @@ namespace ashlar::distribute {
 /// "cached" subvolume has the data.
 struct Place {
   Child hashed = 0;
-  std::optional<Child> cached;    ///< Empty if the name does not exist.
-  bool has_linkto = false;        ///< `hashed` holds the linkto file that the name needs.
-  bool is_consistent = true;      ///< If false, the name needs a repair under its lock.
-  bool has_stale_layout = false;  ///< The layout that led to `hashed` was out of date.
-  bool is_unconfirmed = false;    ///< All subvolumes missed the name, but not atomically.
-  bool is_partial = false;        ///< As `is_unconfirmed`, and one did not answer.
-  std::optional<Child> stray_at;  ///< A leftover there could not be removed.
+  std::optional<Child> cached;     ///< Empty if the name does not exist.
+  bool has_linkto = false;         ///< `hashed` holds the linkto file that the name needs.
+  bool is_consistent = true;       ///< If false, the name needs a repair under its lock.
+  bool has_stale_layout = false;   ///< The layout that led to `hashed` was out of date.
+  bool is_from_glusterfs = false;  ///< A brick of GlusterFS has missed the name.
+  bool is_unconfirmed = false;     ///< All subvolumes missed the name, but not atomically.
+  bool is_partial = false;         ///< As `is_unconfirmed`, and one did not answer.
+  std::optional<Child> stray_at;   ///< A leftover there could not be removed.
   /// The subvolumes on which another file has the name. Empty unless all were asked.
   std::vector<Child> hidden = {};
   Iatt stat, postparent;
