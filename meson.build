@@ -92,7 +92,7 @@ boost_context_dep = dependency('boost', modules: ['context'])
 # Meson 1.0 miscounts in extract_all_objects() if the number of sources is a multiple of unity_size: give the tests of a
 # large module a static library instead.
 # clang needs about 1 GB for a group of the development build.
-group_size = is_development ? 48 : 24
+group_size = is_development ? 72 : 24
 jumbo = get_option('jumbo') ? ['unity=on', f'unity_size=@group_size@'] : []
 # For code that is not on the data path: -O1 compiles in two thirds of the time. Do not use it for code that is linked into
 # the glusterfs program or libgfapi, because the linker could choose its copies of inline functions for the data path too.

@@ -221,6 +221,7 @@ def check_with_gcc(base: str) -> bool:
         if "-include-pch" not in words or entry["output"].startswith("tests/"):
             continue
         unit = Path("build", entry["file"])
+        # The paths are absolute, or else tools/build has made them relative to the checkout.
         names = re.findall(r"#include\s*<(.+)>", unit.read_text()) if "-unity" in unit.name else [str(unit)]
         sources = [os.path.relpath(name, "build") for name in names if os.path.relpath(name) in changed]
         flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std=")) and "__cpp_" not in word]

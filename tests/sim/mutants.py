@@ -50,8 +50,8 @@ PROGRAMS = {
     "trash-sweep": (CLUSTER_SIM, "--volume replica3,trash,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a:unlink d/a:client'"),
     # For a fault that random histories do not show.
-    "own-damage-tests": ("tests/unit/xlators/cluster/replicate/write_back_test", "--gtest_filter=*.ABrickLists*"),
-    "unnoticed-error-tests": ("tests/unit/xlators/cluster/replicate/write_back_test",
+    "own-damage-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test", "--gtest_filter=*.ABrickLists*"),
+    "unnoticed-error-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test",
                               "--gtest_filter=*.AReadDoesNotReturn*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
@@ -125,7 +125,8 @@ def compile_mutant(build, output, scratch, names, is_partial):
     entry = compile_commands(build)[output]
     file = Path(os.path.normpath(build / entry["file"]))
     is_unity = re.search(r"-unity\d+\.cpp$", file.name)
-    sources = [os.path.normpath(name) for name in re.findall(r"#include\s*<(.+)>", file.read_text())] if is_unity else [str(file)]
+    included = re.findall(r"#include\s*<(.+)>", file.read_text()) if is_unity else [file]
+    sources = [os.path.normpath(ROOT / name) for name in included]
     copies = {str(ROOT / name): scratch / name for name in names}
     sources = [source for source in sources if source in copies or not is_partial]
     unit = scratch / (output.replace("/", "-") + ".cpp")

@@ -31,17 +31,17 @@ clone_repository() {
   echo "cloned a Git repository of $(git -C "$mnt/src" ls-files | wc -l) files; git fsck finds nothing wrong"
 }
 
-# Unpacks 3,000 files. If the volume has redundancy, a brick is killed after the first 300.
+# Unpacks 2,000 files. If the volume has redundancy, a brick is killed after the first 200.
 unpack_files() {
   local files=$dir/local/files
   mkdir "$files" "$mnt/files"
   (
     cd "$files" || exit
-    seq 120000 | split -a 4 -d -l 40 - f
+    seq 80000 | split -a 4 -d -l 40 - f
     for folder in {00..99}; do mkdir "$folder" && mv f??"$folder" "$folder"; done
   )
   tar -C "$files" --sort=name -cf "$dir/local/files.tar" .
-  echo "unpacking an archive of 3000 files with tar"
+  echo "unpacking an archive of 2000 files with tar"
   tar -C "$mnt/files" -xf "$dir/local/files.tar" &
   local tar=$!
   if [[ $spare -gt 0 ]]; then
@@ -58,7 +58,7 @@ unpack_files() {
 go_on_working() {
   mv "$mnt/files" "$mnt/renamed"
   rm -r "$mnt/renamed/07"
-  echo "renamed their directory, and removed 30 of them"
+  echo "renamed their directory, and removed 20 of them"
   git -C "$mnt/src" gc -q
   git -C "$mnt/src" fsck --strict
   echo "ran git gc on the repository; git fsck finds nothing wrong"

@@ -24,9 +24,9 @@ Errno write_through_to_disk(const Brick& brick, Descriptor& file) {
     if (::futimens(brick.landfill(), nullptr) != 0) return last_errno();
     return Node::of_fd(brick.landfill()).sync(false);
   }
-  constexpr std::size_t block_bytes = 4096;
+  constexpr std::size_t probe_bytes = 4096;
   constexpr const char* name = "disk-probe";
-  alignas(block_bytes) static const std::array<char, block_bytes> block{};
+  alignas(probe_bytes) static const std::array<char, probe_bytes> block{};
   if (!file) {
     file = Descriptor(
         ::openat(brick.landfill(), name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));

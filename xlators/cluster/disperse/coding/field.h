@@ -30,13 +30,17 @@ struct Chain {
   int length = 0;
 };
 
-/// The cheapest chain for `factor`. On bit planes, doubling and halving permute the planes and cost
-/// 3 XORs; adding x costs 8.
-consteval Chain chain_to(unsigned factor) {
-  constexpr int unreached = 1 << 20;
-  int cost[256] = {};
+/// For each factor, the last step of its cheapest chain, and the factor before that step.
+struct LastSteps {
   unsigned before[256] = {};
   Chain::Step step[256] = {};
+};
+
+/// On bit planes, doubling and halving permute the planes and cost 3 XORs; adding x costs 8.
+consteval LastSteps search_chains() {
+  constexpr int unreached = 1 << 20;
+  int cost[256] = {};
+  LastSteps last;
   for (int& one : cost) one = unreached;
   cost[1] = 0;
   for (bool changes = true; changes;) {
@@ -49,15 +53,23 @@ consteval Chain chain_to(unsigned factor) {
         const int price = cost[from] + (i == Chain::adds_start ? 8 : 3);
         if (to == 0 || price >= cost[to]) continue;
         cost[to] = price;
-        before[to] = from;
-        step[to] = static_cast<Chain::Step>(i);
+        last.before[to] = from;
+        last.step[to] = static_cast<Chain::Step>(i);
         changes = true;
       }
     }
   }
+  return last;
+}
+
+/// A variable, so that the compiler searches once for all factors.
+inline constexpr LastSteps last_steps = search_chains();
+
+/// The cheapest chain for `factor`.
+consteval Chain chain_to(unsigned factor) {
   Chain backwards, chain;
-  for (unsigned at = factor; at != 1; at = before[at])
-    backwards.steps[backwards.length++] = step[at];
+  for (unsigned at = factor; at != 1; at = last_steps.before[at])
+    backwards.steps[backwards.length++] = last_steps.step[at];
   while (chain.length < backwards.length) {
     chain.steps[chain.length] = backwards.steps[backwards.length - 1 - chain.length];
     ++chain.length;

@@ -61,7 +61,7 @@ ALWAYS_INLINE void take(Planes& planes, const Planes& start) {
   }
 }
 
-/// A variable, so that the compiler searches for each chain once, and not again for every step.
+/// A variable, so that the compiler builds each chain once, and not again for every step.
 template <unsigned factor>
 constexpr field::Chain chain = field::chain_to(factor);
 

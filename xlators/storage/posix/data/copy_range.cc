@@ -76,9 +76,9 @@ Result<std::uint64_t> copy_in_kernel(int from, int to, const CopyFileRange& op,
 /// any part of the range.
 Result<std::uint64_t> copy_whole_range(const Brick& brick, const Target& from, const Target& to,
                                        const CopyFileRange& op) {
-  const auto file_bytes = static_cast<std::uint64_t>(from.before().st_size);
+  const auto source_bytes = static_cast<std::uint64_t>(from.before().st_size);
   const std::uint64_t size =
-      std::min<std::uint64_t>(op.size, file_bytes - std::min(file_bytes, op.off_in));
+      std::min<std::uint64_t>(op.size, source_bytes - std::min(source_bytes, op.off_in));
   if ((to.open_flags() & O_APPEND) != 0) return fail(Errno::badf);
   if (size == 0) return 0;
   if (from.gfid() == to.gfid() && op.off_in < op.off_out + size && op.off_out < op.off_in + size)

@@ -14,15 +14,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-enum class SetKind : std::uint8_t { replica, arbiter, disperse };
+enum class CopiedSet : std::uint8_t { replica, arbiter, disperse };
 
-class CopyRangeTest : public GroupTest, public testing::WithParamInterface<SetKind> {
+class CopyRangeTest : public GroupTest, public testing::WithParamInterface<CopiedSet> {
  public:
   /// The file "source" has `content`, and "clone" is empty.
   void with_files(const std::function<void(SimGroup&, GroupClient&)>& body,
                   std::uint64_t seed = 1) {
     const SimGroup::Plan plan{
-        .has_arbiter = GetParam() == SetKind::arbiter,
+        .has_arbiter = GetParam() == CopiedSet::arbiter,
         .redundancy = is_dispersed() ? 1U : 0U,
         .options = is_dispersed() ? OptionMap{} : OptionMap{{"quorum-type", "auto"}}};
     REQUIRE_BRICKS(simulate(seed, plan, [&](SimGroup& group) {
@@ -36,7 +36,7 @@ class CopyRangeTest : public GroupTest, public testing::WithParamInterface<SetKi
       graph->stop();
     }));
   }
-  static bool is_dispersed() { return GetParam() == SetKind::disperse; }
+  static bool is_dispersed() { return GetParam() == CopiedSet::disperse; }
 
   static Result<CopyFileRange::Reply> copy(GroupClient& client, const std::string& from = "source",
                                            const std::string& to = "clone",
@@ -172,10 +172,11 @@ TEST_P(CopyRangeTest, OppositeCopiesOfTwoClientsEnd) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Sets, CopyRangeTest,
-                         testing::Values(SetKind::replica, SetKind::arbiter, SetKind::disperse));
+                         testing::Values(CopiedSet::replica, CopiedSet::arbiter,
+                                         CopiedSet::disperse));
 
 using ReplicaCopyTest = CopyRangeTest;
-INSTANTIATE_TEST_SUITE_P(Sets, ReplicaCopyTest, testing::Values(SetKind::replica));
+INSTANTIATE_TEST_SUITE_P(Sets, ReplicaCopyTest, testing::Values(CopiedSet::replica));
 
 TEST_P(ReplicaCopyTest, HealPrefersAWholeCopyToTornOnes) {
   with_files([&](SimGroup& group, GroupClient& client) {

@@ -19,19 +19,11 @@ test('round-trips', executable('round_trips_test', '../common/round_trips_test.c
   '../common/failed_change_test.cc',
   '../common/anonymous_inodes_test.cc', '../common/heal_order_test.cc', '../common/hedged_reads_test.cc', link_with: cluster_common_lib,
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('atomic-put', executable('atomic_put_test', '../common/atomic_put_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('copy-range', executable('copy_range_test', '../common/copy_range_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('replace', executable('replace_test', '../common/replace_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('write-back', executable('write_back_test', '../common/write_back_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
+test('redundant-sets', executable('redundant_sets_test', '../common/atomic_put_test.cc', '../common/copy_range_test.cc',
+  '../common/recent_changes_test.cc', '../common/replace_test.cc', '../common/reverted_brick_test.cc',
+  '../common/write_back_test.cc',
+  override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('incomplete-replica', executable('incomplete_replica_test', 'incomplete_replica_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('reverted-brick', executable('reverted_brick_test', '../common/reverted_brick_test.cc',
-  dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
-test('recent-changes', executable('recent_changes_test', '../common/recent_changes_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 name_recovery_test = executable('name_recovery_test', '../common/name_recovery_test.cc', '../common/heal_evidence_test.cc',
   '../../../../sim/tree_image.cc',
