@@ -376,6 +376,8 @@ class ReconnectTest : public testing::TestWithParam<int> {
       }
     }
     network.faults.cut_one_in = 0;
+    // A connection that is still silent would last until the ping timeout, and fail the checks.
+    network.cut(SimBrick::host);
   }
 
   /// Clients at work while their connections break; then all is looked at in peace.
