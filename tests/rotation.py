@@ -54,16 +54,17 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--deep", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--strict", action="store_true", help=argparse.SUPPRESS)  # the deep suite always is
     parser.add_argument("--oldest", type=float, metavar="MINUTES", help="start no check after this time")
-    parser.add_argument("--report", action="store_true", help="run nothing, and show the results")
+    parser.add_argument("--report", action="store_true",
+                        help="run nothing, and show the results; with --release, also write them into the manual")
     parser.add_argument("--release", action="store_true", help="run the release check")
     parser.add_argument("--minutes", type=float, help="with --release: interrupt the checks after this time")
     parser.add_argument("--after", metavar="COMMIT", help="with --release: add to the report of this earlier commit")
     parser.add_argument("--merge", type=Path, metavar="FILE", help="with --release: run nothing, and add this report")
     parser.add_argument("--file", type=Path, help=f"the record of the rotation (default: {PATH}), "
                         f"or the report of the release check (default: {WORK.name}/COMMIT.json)")
-    parser.add_argument("-k", dest="word", default="")
+    parser.add_argument("-k", dest="word", default="", help="only the tests whose names contain this word")
     parser.add_argument("--jobs", type=int, help="how many tests run at a time (default: 1, or 3 with --release)")
-    parser.add_argument("--build", type=Path, default=ROOT / "build", metavar="DIR")
+    parser.add_argument("--build", type=Path, default=ROOT / "build", metavar="DIR", help="the build directory")
     parser.add_argument("--develop", action="store_true", help="use the quick suite's build, not the optimized one")
     parser.add_argument("--no-install", action="store_true", help="do not look for missing packages")
     options = parser.parse_intermixed_args()

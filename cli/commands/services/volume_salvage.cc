@@ -78,18 +78,21 @@ Output show_salvage(const Exchange& exchange) {
     if (!new_gfid.empty()) body.add("newGfid", new_gfid);
     return document(reply, std::move(body));
   }
+  constexpr std::string_view caution =
+      "If GlusterFS's clients use the volume, wait an hour and omit 'min-age 0'.\n";
   if (!new_gfid.empty())
     return success(fmt::format(
         "volume salvage: success: made a new file from the fragments that were rolled back; now "
         "run 'gluster volume check {} repair min-age 0', which names it /lost+found/{}\n"
-        "Examine it before you use it: it has wrong bytes wherever a disk has lost a write.\n",
-        text(exchange.request.args, "volname"), new_gfid));
+        "Examine it before you use it: it has wrong bytes wherever a disk has lost a write.\n{}",
+        text(exchange.request.args, "volname"), new_gfid, caution));
   const std::string copies = fmt::format("{} {}", count, count == 1 ? "copy" : "copies");
   if (exchange.request.op == cli_protocol::op::volume_purge_salvage)
     return success(fmt::format("volume salvage: success: purged {}\n", copies));
   return success(fmt::format(
-      "volume salvage: success: restored {}; now run 'gluster volume check {} repair min-age 0'\n",
-      copies, text(exchange.request.args, "volname")));
+      "volume salvage: success: restored {}; now run 'gluster volume check {} repair min-age 0'\n"
+      "{}",
+      copies, text(exchange.request.args, "volname"), caution));
 }
 
 }  // namespace

@@ -474,9 +474,10 @@ bool ProtocolClient::attempt_failed(const Error& error) {
     if (why_lost_ == before) return true;
     reported_down_ = true;
     log_.error("{}", describe(error));
-    const char* remedy = error == Errno::acces
-                             ? "; see auth.allow and auth.reject of the volume"
-                             : "; mount the whole volume and make that directory first";
+    const char* remedy =
+        error == Errno::acces
+            ? "; see auth.allow and auth.reject of the volume, and with TLS auth.ssl-allow"
+            : "; mount the whole volume and make that directory first";
     notify_parents(AuthFailed{.reason = error.detail + remedy});
     return error == Errno::noent;  // self-heal may still create the directory
   }
