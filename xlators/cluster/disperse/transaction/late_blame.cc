@@ -9,7 +9,7 @@ namespace ashlar::disperse {
 Result<Void> Disperse::blame_for_name_change(const name_votes::Effect& effect, ChildSet done) {
   const auto raise_version = [this, done](const InodePtr& directory) -> Result<Void> {
     const Shield shield;
-    TRY(HeldLockPtr acquired, locks_.acquire(directory, {}, Call{}, false));
+    TRY(HeldLockPtr acquired, locks_.acquire(directory, {}, Call{.pid = pids::translator}, false));
     const LockRef held(locks_, std::move(acquired));
     if (!group_.is_quorum(done & held->members())) return raise(Errno::notconn);
     return held->confirm(done, ChangeType::entry);
@@ -17,7 +17,7 @@ Result<Void> Disperse::blame_for_name_change(const name_votes::Effect& effect, C
   for (const Gfid& gfid :
        std::set{effect.name.directory, effect.source.value_or(effect.name).directory}) {
     const InodePtr directory = inodes().intern(gfid, S_IFDIR);
-    Call call;
+    Call call{.pid = pids::translator};  // a read-only volume accepts the mark too
     Xattrop mark{.loc = Loc::of(directory), .flags = XattropFlags::add64};
     mark.dict.set_bytes(keys::dirty, encode(Counters{.data = late_commit_step, .metadata = 1}));
     if (succeeded(group_.wind_all(done, call, mark)) != done || nursery_.is_closing())

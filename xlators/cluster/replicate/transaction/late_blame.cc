@@ -7,7 +7,7 @@ namespace {
 /// Indexes the name and adds `counters` to its directory. Returns the directory's changelogs.
 Result<Witnesses> add_for_name(Group& group, ChildSet children, const name_votes::Name& name,
                                const Dict& counters) {
-  Call call;
+  Call call{.pid = pids::translator};  // a read-only volume accepts the blame too
   Xattrop op{.loc = Loc::of(group.inodes().intern(name.directory, S_IFDIR)), .dict = counters};
   if (group.options().granular_entry_heal) op.xdata.set_text(index_keys::entry_create, name.name);
   const Answers<Xattrop> answers = group.wind_all(children, call, op);
@@ -43,7 +43,8 @@ Result<Void> Replicate::blame_for_name_change(const name_votes::Effect& effect, 
   }
   pending_heal_ |= done;
   const Iatt made{.gfid = effect.after, .mode = effect.created_type};
-  if (made.mode != 0 && blame_for_new(group_, {}, made, done, lacking) != done)
+  if (made.mode != 0 &&
+      blame_for_new(group_, {.pid = pids::translator}, made, done, lacking) != done)
     return raise(Errno::notconn);
   return Void{};
 }
