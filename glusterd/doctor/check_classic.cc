@@ -63,15 +63,32 @@ void check_classic_hashes(const Volume& volume, Findings& findings) {
                   volume.name));
 }
 
-void check_unfinished_work(const std::string& directory, const Gfid& node, const Volume& volume,
-                           Findings& findings) {
+/// GlusterFS marks a directory as balanced while its files still wait for their migration.
+/// errors  inval: node_state.info is damaged
+Result<Void> check_last_rebalance(const std::string& directory, const Volume& volume,
+                                  Findings& findings) {
   const std::string file = fmt::format("{}/vols/{}/node_state.info", directory, volume.name);
-  const Result<RebalanceTask> task = parse_node_state(read_file(file).value_or(""), file);
-  if (!task)
-    findings.problem(volume.name, describe(task.error()), "Correct the file");
-  else if (task->is_running() || std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
+  const std::string text = read_file(file).value_or("");
+  TRY(const RebalanceTask task, parse_node_state(text, file));
+  TRY(const bool has_ended_early, has_migration_ended_early(text, file));
+  if (task.is_running() || std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
     findings.problem(volume.name, "a rebalance or a remove-brick is unfinished",
                      "Wait until it has completed, and commit or stop a remove-brick");
+  else if (has_ended_early && is_enabled(volume, "cluster.lookup-optimize"))
+    findings.problem(
+        volume.name,
+        "the last rebalance or remove-brick was stopped or has failed, so clients may not find "
+        "some of the files that it has not migrated",
+        fmt::format("Run 'gluster volume set {0} cluster.lookup-optimize off', and keep that until "
+                    "'gluster volume rebalance {0} start' has completed",
+                    volume.name));
+  return Void{};
+}
+
+void check_unfinished_work(const std::string& directory, const Gfid& node, const Volume& volume,
+                           Findings& findings) {
+  if (const Result<Void> checked = check_last_rebalance(directory, volume, findings); !checked)
+    findings.problem(volume.name, describe(checked.error()), "Correct the file");
   for (const Brick& brick : volume.bricks) {
     const std::uint64_t pending = brick.node == node ? count_pending_heals(brick.path) : 0;
     if (pending == 0) continue;

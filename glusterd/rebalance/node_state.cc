@@ -108,4 +108,12 @@ Result<RebalanceTask> parse_node_state(const std::string& text, const std::strin
   return task;
 }
 
+Result<bool> has_migration_ended_early(const std::string& text, const std::string& file) {
+  TRY(const KeyValues pairs, parse_key_values(text, file));
+  const std::uint64_t none = 0;
+  TRY(const std::uint64_t status, number_value(pairs, "status", file, 10, &none));
+  return status == static_cast<std::uint64_t>(RebalanceStatus::stopped) ||
+         status == static_cast<std::uint64_t>(RebalanceStatus::failed);
+}
+
 }  // namespace ashlar::glusterd

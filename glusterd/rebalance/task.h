@@ -96,4 +96,9 @@ nlohmann::json rebalance_report(const Gfid& coordinator, const RebalanceTask& ta
 std::string print_node_state(const RebalanceTask& task);
 Result<RebalanceTask> parse_node_state(const std::string& text, const std::string& file);
 
+/// Whether the last task in node_state.info migrated files, and was stopped or has failed.
+/// GlusterFS keeps the status of a stopped task, but nothing else that parse_node_state() needs.
+/// errors  as parse_node_state
+Result<bool> has_migration_ended_early(const std::string& text, const std::string& file);
+
 }  // namespace ashlar::glusterd

@@ -7,10 +7,12 @@ what was cut off (docs/internals/migration.md).
 
 import os
 import signal
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from interop.handover_test import bring_up, shut_down
+from interop.take_over_features_test import advised, check_classic, switch_to_ours
 from lib.case import timeout
 from lib.classes import add_class, command
 from lib.clients import Worker
@@ -45,9 +47,11 @@ def test_our_client_works_while_they_rebalance(box):
     _rebalance_under(box, box.theirs, box.ours)
 
 
-@timeout(300)
-def test_our_client_finds_the_files_that_their_rebalance_has_yet_to_migrate(box):
-    """GlusterFS gives a directory the commit hash while its files still wait in a queue."""
+def _begin_their_rebalance(box, signal_number):
+    """Signals GlusterFS's rebalance when it has given "d" the commit hash, while its files still wait in a queue.
+
+    Returns the volume, the names in "d", and the pid of the rebalance.
+    """
     volume = Volume.create(box.node(box.theirs), bricks=2)
     theirs = volume.node.mount(volume.node, volume.name)
     (theirs / "d").mkdir()
@@ -55,26 +59,32 @@ def test_our_client_finds_the_files_that_their_rebalance_has_yet_to_migrate(box)
     for name in names:
         (theirs / "d" / name).write_text(name)
     add_brick(volume)
-    new_brick = volume.bricks[2]
 
     def has_commit_hash():
         try:
-            of_volume = int(os.getxattr(new_brick, "trusted.glusterfs.dht.commithash").rstrip(b"\0"))
+            of_volume = int(os.getxattr(volume.bricks[2], "trusted.glusterfs.dht.commithash").rstrip(b"\0"))
             ranges = [os.getxattr(brick / "d", "trusted.glusterfs.dht") for brick in volume.bricks]
             return all(int.from_bytes(one[:4], "big") == of_volume for one in ranges)
         except OSError:  # the rebalance has not come that far
             return False
 
-    def kill_rebalance():
+    def signal_rebalance():
         wait_for("the commit hash of the directory", has_commit_hash, poll_s=0.002)
-        for pid in volume.node.pids("glusterfs"):
-            if b"rebalance" in Path(f"/proc/{pid}/cmdline").read_bytes():
-                os.kill(pid, signal.SIGKILL)
+        pid, = (pid for pid in volume.node.pids("glusterfs")
+                if b"rebalance" in Path(f"/proc/{pid}/cmdline").read_bytes())
+        os.kill(pid, signal_number)
+        return pid
 
     with ThreadPoolExecutor() as pool:  # the command returns only some time after the start
-        killed = pool.submit(kill_rebalance)
+        signalled = pool.submit(signal_rebalance)
         volume.node.gluster("volume", "rebalance", volume.name, "start", "force", check=False)
-        killed.result()
+        return volume, names, signalled.result()
+
+
+@timeout(300)
+def test_our_client_finds_the_files_that_their_rebalance_has_yet_to_migrate(box):
+    volume, names, _ = _begin_their_rebalance(box, signal.SIGKILL)
+    new_brick = volume.bricks[2]
     ours = box.node(box.ours, glusterd=False).mount(volume.node, volume.name)
     before = set(os.listdir(new_brick / "d"))
     for name in names:
@@ -82,6 +92,33 @@ def test_our_client_finds_the_files_that_their_rebalance_has_yet_to_migrate(box)
             file.seek(0)
             assert file.read() == name
     assert set(os.listdir(new_brick / "d")) > before, "no name lacked its linkto file"
+
+
+@timeout(300)
+def test_the_check_before_a_move_reports_their_stopped_rebalance(box):
+    volume, names, pid = _begin_their_rebalance(box, signal.SIGSTOP)
+    node = volume.node
+    with ThreadPoolExecutor() as pool:
+        stopped = pool.submit(node.gluster, "volume", "rebalance", volume.name, "stop")
+        time.sleep(1)  # the request then waits for the process
+        os.kill(pid, signal.SIGCONT)
+        stopped.result()
+    state = node.state / "vols" / volume.name / "node_state.info"
+    wait_for("the end of the rebalance", lambda: "\nstatus=2\n" in state.read_text())
+
+    def problems():
+        return [text for state, text in check_classic(box, node)[1][volume.name] if state == "problem"]
+
+    problem, = problems()
+    assert "was stopped or has failed" in problem, problem
+    node.gluster(*advised(problem))
+    assert not problems()
+    switch_to_ours(box, node)
+    wait_for("the bricks", lambda: all(map(volume.is_brick_up, range(3))))
+    before = set(os.listdir(volume.bricks[2] / "d"))
+    ours = node.mount(node, volume.name)
+    assert [(ours / "d" / name).read_text() for name in names] == names
+    assert set(os.listdir(volume.bricks[2] / "d")) > before, "no name lacked its linkto file"
 
 
 @timeout(300)
