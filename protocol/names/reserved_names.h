@@ -101,5 +101,7 @@ namespace ashlar::trash {
 
 /// The reserved gfid of the trash directory, which is the same on all bricks.
 inline constexpr Gfid folder_gfid = Gfid::reserved(5);
+/// The mode with which each brick creates that directory. Its owner is root.
+inline constexpr std::uint32_t folder_mode = 0755;
 
 }  // namespace ashlar::trash

@@ -44,6 +44,44 @@ def the_trash_is_healed_without_a_lookup(box, kind):
     assert {path.name: path.read_bytes() == DATA for path in trash.glob("*/*")} == dict.fromkeys(kept, True)
 
 
+@for_kinds("replica2", "replica3", "disperse", is_slow=True)
+def the_trash_directory_keeps_its_attributes_when_disks_are_replaced(box, kind):
+    node = box.node()
+    volume = create(node, kind, [("features.trash", "on")])
+    mount = node.mount(node, volume.name)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    (mount / "file").write_bytes(DATA)
+    (mount / "file").unlink()
+    (mount / ".trashcan").chmod(0o700)
+    os.setxattr(mount / ".trashcan", "user.purge", b"weekly")
+    mount.unmount()
+
+    def attributes(top):
+        trash = top / ".trashcan"
+        return trash.stat().st_mode & 0o777, "user.purge" in os.listxattr(trash), len(os.listdir(trash))
+
+    def replace_the_brick():
+        old = volume.brick_name(0)
+        volume.bricks[0] = volume.bricks[0].with_name("new")
+        node.gluster("volume", "replace-brick", volume.name, old, volume.brick_name(0), "commit", "force")
+
+    def empty_the_disk():
+        volume.kill_brick()
+        shutil.rmtree(volume.bricks[0])
+        volume.bricks[0].mkdir()
+        volume.restart_brick()
+
+    for renew in (replace_the_brick, empty_the_disk):
+        renew()
+        wait_for("the brick", volume.is_brick_up)
+        mount = node.mount(node, volume.name)
+        assert attributes(mount) == (0o700, True, 1), renew.__name__
+        mount.unmount()
+        wait_for("the same trash on all bricks", timeout_s=60, poll_s=0.3,
+                 condition=lambda: {attributes(brick) for brick in volume.bricks} == {(0o700, True, 1)})
+        DiskVolume(node, volume.name, *volume.bricks).wait_until_healed()
+
+
 @for_kinds("replica3", "disperse", "disperse6", is_slow=True)
 def heal_keeps_a_deletion_that_only_some_bricks_have_made(box, kind):
     node = box.node()

@@ -87,7 +87,7 @@ Result<Void> Trash::prepare() {
     report_change(trash::folder_gfid);
     return Void{};
   }
-  Mkdir make{.loc = wanted, .mode = 0755};
+  Mkdir make{.loc = wanted, .mode = trash::folder_mode};
   make.loc.inode = {};
   make.xdata.set_gfid(keys::gfid_req, trash::folder_gfid);
   TRY_VOID(next(own, make));

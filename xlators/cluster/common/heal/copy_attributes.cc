@@ -94,6 +94,8 @@ Dict request_attributes() {
   return xdata;
 }
 
+std::size_t count_xattrs(const Lookup::Reply& reply) { return xattrs_of(reply.xdata).size(); }
+
 bool have_same_attributes(const Lookup::Reply& a, const Lookup::Reply& b) {
   return a.stat.mode == b.stat.mode && a.stat.uid == b.stat.uid && a.stat.gid == b.stat.gid &&
          xattrs_of(a.xdata) == xattrs_of(b.xdata);

@@ -9,6 +9,8 @@ namespace ashlar::cluster {
 Dict request_attributes();
 /// Compares owner, mode and xattrs.
 bool have_same_attributes(const Lookup::Reply& a, const Lookup::Reply& b);
+/// Returns the number of xattrs that these functions compare and copy.
+std::size_t count_xattrs(const Lookup::Reply& reply);
 /// Gives `sink`, whose attributes are `there`, the owner, mode and xattrs of `right`.
 /// cost  about 4 round trips. Suspends.
 Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inode,

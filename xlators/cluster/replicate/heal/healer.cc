@@ -7,6 +7,7 @@
 
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -66,7 +67,8 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   if (request.op == HealOp::none && needs.data && group_.options().heals_at_once)
     at_once = heal_small_file(caller, inode, present);
   if (at_once) outcome = *at_once;
-  if (!at_once && needs.metadata) {
+  // Each brick creates the trash by itself, so no blame shows that a new disk lacks its xattrs.
+  if (!at_once && (needs.metadata || inode->gfid() == trash::folder_gfid)) {
     TRY(const Healed healed, heal_metadata(caller, inode, request));
     outcome = worse(outcome, healed);
   }

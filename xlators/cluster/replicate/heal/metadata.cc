@@ -1,5 +1,6 @@
 // Heals the owner, mode and xattrs of an object.
 #include "core/reached.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -21,6 +22,20 @@ std::optional<std::size_t> pick_linkto(const Answers<Lookup>& answers, ChildSet 
   }
   if (leading) reached("replicate heal: a replica with a linkto xattr wins a metadata conflict");
   return leading;
+}
+
+/// Each brick creates the trash directory by itself, so nothing blames the copy on a new disk. That
+/// copy lacks all earlier changes, and therefore differs least from a new directory. Returns those
+/// of `sources` that differ most.
+ChildSet with_most_changed_trash(const Answers<Lookup>& answers, ChildSet sources) {
+  const auto changes = [&](std::size_t child) {
+    const Iatt& stat = (*answers[child])->stat;
+    return count_xattrs(**answers[child]) + ((stat.mode & 07777) != trash::folder_mode ? 1 : 0) +
+           (stat.uid != 0 ? 1 : 0) + (stat.gid != 0 ? 1 : 0);
+  };
+  std::size_t most = 0;
+  for (const std::size_t child : sources) most = std::max(most, changes(child));
+  return sources.where([&](std::size_t child) { return changes(child) == most; });
 }
 
 /// Only a replica that has stored times and is not blamed for anything can replace `source`.
@@ -116,6 +131,8 @@ std::optional<Healer::Plan> Healer::plan_metadata(Call& call, const InodePtr& in
             .sources = direction->sources - with_minority_layout(found.answers, direction->sources),
             .sinks = {},
             .healed = {}};
+  if (inode->gfid() == trash::folder_gfid)
+    plan.sources = with_most_changed_trash(found.answers, plan.sources);
   if (plan.sources.empty()) {
     const ChildSet unfinished = self_accused(found.witnesses, ChangeType::metadata);
     const ChildSet rivals = unfinished == group_.all() ? unfinished : group_.all() - unfinished;
