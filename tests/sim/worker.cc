@@ -234,9 +234,10 @@ void Worker::said(const std::string& what, const Error* error) {
                               (error->detail.starts_with("its subvolume went down with unsynced") ||
                                error->detail.starts_with("a brick with unsynced writes was"));
   // So does the first sync after a power loss, if the bricks that kept the changes are down.
+  // Replicate puts a text of its own before that of the brick if the sync has left no quorum.
   const bool reports_crash = error && cluster_.shape().has_disk_faults() &&
                              what.starts_with("fsync") &&
-                             error->detail.starts_with("the brick's host or file system went down");
+                             error->detail.contains("the brick's host or file system went down");
   // And after an internal sync that has failed on one brick while the thin arbiter was away.
   const bool reports_failed_sync =
       error && cluster_.shape().has_disk_faults() && cluster_.shape().has_thin_arbiter &&

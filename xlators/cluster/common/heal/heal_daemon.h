@@ -50,6 +50,7 @@ class HealWork {
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
   /// Creates empty copies of a deleted file on the children that lack it, if the others can fill
   /// them. A call with deleted_files::reaching_flag then heals it like any other file.
+  /// errors  nodata: no heal can restore the file any more · the children's
   virtual Result<Void> restore_deleted(const Call& call, const InodePtr& inode) = 0;
   virtual Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                        const std::string& entry) = 0;

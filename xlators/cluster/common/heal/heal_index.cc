@@ -272,9 +272,10 @@ class HealDaemon::Sweep {
       return reader_.drop({.gfid = gfid, .lists = {true, true}});
     }
     if (!file.matters()) return;
-    if (file.lacks_copy())
-      if (const Result<Void> made = daemon_.work_.restore_deleted(call, inode); !made)
-        return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
+    const Result<Void> made =
+        file.lacks_copy() ? daemon_.work_.restore_deleted(call, inode) : Void{};
+    if (!made && made.error() == Errno::nodata) reader_.drop({.gfid = gfid, .lists = {true, true}});
+    if (!made) return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
     const Result<Healed> outcome = daemon_.heal_paced(inode, {.is_deleted = true});
     // Programs close such files at any time.
     if (!outcome && is_gone(outcome.error())) return;

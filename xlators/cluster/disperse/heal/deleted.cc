@@ -12,6 +12,18 @@ Result<Void> Healer::restore_deleted(const Call& caller, const InodePtr& inode) 
   if (found.lacking.empty() || !group_.is_enough(found.having) ||
       !cluster::is_deleted(found.answers))
     return Void{};
+  // Only the lock shows whether the versions differ because of a change in progress.
+  if (!group_.is_enough(found.alike)) {
+    const Shield shield;
+    HeldLock held(group_, inode, {}, call);
+    const auto begun = held.begin(false);
+    if (!begun && begun.error() == Errno::io && (found.having | found.lacking) == group_.all())
+      return group_.raise(Errno::nodata,
+                          "the file is deleted, and too few of its remaining fragments agree; "
+                          "close it on all clients");
+    TRY_VOID(begun);
+    held.end();
+  }
   Xattrop mark{.loc = Loc::of(inode), .flags = XattropFlags::add64};
   mark.dict.set_bytes(keys::dirty, encode(Counters{.data = 1, .metadata = 1}));
   if (const auto marked = group_.wind_all(found.having, call, mark); !failed(marked).empty())

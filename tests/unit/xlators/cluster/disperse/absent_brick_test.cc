@@ -267,5 +267,31 @@ TEST_F(AbsentBrickTest, TheHighestVersionDoesNotOverrideALaterSyncedChange) {
   }));
 }
 
+/// The reader has the file open on bricks 0 and 2. The writer changes and deletes it on 1 and 2.
+TEST_F(AbsentBrickTest, HealLeavesADeletedFileAloneIfTooFewOfItsFragmentsAgree) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene writer(group, {{"background-heals", "0"}});
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient reader(*graph, 2);
+    settle();
+    SimGroup::gate(*graph, 1).before = [](std::string_view) { return Errno::notconn; };
+    FdPtr kept = open_file(reader, "f");
+    SimGroup::gate(*writer.graph, 0).before = [](std::string_view) { return Errno::notconn; };
+    writer.write(100, 10);
+    writer.fd = {};
+    settle();
+    ASSERT_TRUE(writer.client.send(Unlink{.loc = Loc::of(writer.client.root(), "f")}));
+    writer.stop_client();
+
+    verify_and_heal(group);
+    const std::string fragment = ".glusterfs/unlink/" + kept->gfid().text();
+    EXPECT_TRUE(std::filesystem::exists(writer.path(0, fragment)));
+    EXPECT_FALSE(std::filesystem::exists(writer.path(1, fragment)));
+    EXPECT_TRUE(std::filesystem::exists(writer.path(2, fragment)));
+    kept = {};
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar::durability
