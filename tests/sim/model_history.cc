@@ -105,6 +105,7 @@ class ModelHistory {
     } else if (shape_.has_disk_faults()) {
       fail_redundant_disks(few_bursts + 1);
       // Other disks may fail only after these have recovered.
+      await_checkpoints_of_damaged_disks();
       if (!settle(cluster_)) return;
       perhaps_let_changes_age(cluster_);
       fail_redundant_disks(few_bursts + 1);
@@ -116,6 +117,19 @@ class ModelHistory {
       disturb(bursts, {});
       disturb(few_bursts, {});
     }
+  }
+
+  /// A brick learns of a write-back that has failed in the background at its next checkpoint. Heal
+  /// cannot begin before that.
+  void await_checkpoints_of_damaged_disks() {
+    const auto is_unnoticed = [this] {
+      return std::ranges::any_of(cluster_.volume().bricks(), [this](std::size_t brick) {
+        return cluster_.file_system(brick).foreign_errors > 0;
+      });
+    };
+    const Nanos deadline = cluster_.lane().now() + 2min;
+    while (is_unnoticed() && cluster_.lane().now() < deadline) this_fiber::sleep_for(5s);
+    if (is_unnoticed()) trace_.wrong("no checkpoint reveals a failed write-back");
   }
 
   /// Nothing fails meanwhile, so applications must hear of no failure.

@@ -177,14 +177,16 @@ Result<Seek::Reply> Disperse::seek(Call& call, const HeldLock& held, const Seek&
   part.offset = group_.in_fragment(group_.align_down(op.offset));
   const std::uint64_t end = group_.fragment_bytes(held.size());
   for (bool is_found = false; !is_found;) {
-    const Answers<Seek> answers = group_.wind_all(held.members(), call, part);
-    const ChildSet answered = succeeded(answers) | failed_with(answers, Errno::nxio);
-    if (!group_.is_enough(answered)) return std::unexpected(group_.relevant_error(answers));
+    Answers<Seek> answers = group_.wind_all(held.members(), call, part);
+    // ENXIO describes only one fragment, so it must not become the error of the whole call.
+    for (const std::size_t child : failed_with(answers, Errno::nxio))
+      answers[child].emplace(Seek::Reply{.offset = end});
+    if (!group_.is_enough(succeeded(answers)))
+      return std::unexpected(group_.relevant_error(answers));
     std::uint64_t lowest = end, highest = part.offset;
-    for (const std::size_t child : answered) {
-      const std::uint64_t offset = *answers[child] ? (*answers[child])->offset : end;
-      lowest = std::min(lowest, offset);
-      highest = std::max(highest, offset);
+    for (const std::size_t child : succeeded(answers)) {
+      lowest = std::min(lowest, (*answers[child])->offset);
+      highest = std::max(highest, (*answers[child])->offset);
     }
     is_found =
         op.what == SeekWhat::data || highest == part.offset || lowest == highest || highest >= end;

@@ -267,6 +267,20 @@ TEST_F(AbsentBrickTest, TheHighestVersionDoesNotOverrideALaterSyncedChange) {
   }));
 }
 
+/// One fragment can be all zeros although the file is not. A migration skips what counts as a hole.
+TEST_F(AbsentBrickTest, TooFewBricksDoNotReportAHole) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    for (std::size_t with_hole = 0; with_hole < group.size(); ++with_hole) {
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        scene.fail("seek", brick, brick == with_hole ? Errno::nxio : Errno::notconn);
+      const auto found = scene.client.send(Seek{.fd = scene.fd, .what = SeekWhat::data});
+      ASSERT_FALSE(found);
+      EXPECT_EQ(found.error().code, Errno::notconn) << with_hole;
+    }
+  }));
+}
+
 /// The reader has the file open on bricks 0 and 2. The writer changes and deletes it on 1 and 2.
 TEST_F(AbsentBrickTest, HealLeavesADeletedFileAloneIfTooFewOfItsFragmentsAgree) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
