@@ -42,10 +42,11 @@ class NameRecovery {
     /// The same, except that the last checkpoint of a brick has. The others may have made none.
     barely_checkpointed,
     lost,  ///< These bricks cannot restore its content, on which a program may rely.
+    awaited,  ///< Clients have used it since the power loss, and an absent brick has its content.
   };
   static bool is_unreadable(Remains remains) { return remains > Remains::partial; }
   static bool may_be_new(Remains remains) {
-    return is_unreadable(remains) && remains != Remains::lost;
+    return remains == Remains::unsynced || remains == Remains::barely_checkpointed;
   }
 
   /// Excludes all changes of one directory's names until release().

@@ -102,7 +102,7 @@ std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
         emptied = std::max(emptied, remains);
         age = std::min(age, {-object.stat.ctime.sec, -std::int64_t{object.stat.ctime.nsec}});
       }
-      dropped += !is_named && remains == Remains::whole;
+      dropped += !is_named && (remains == Remains::whole || remains == Remains::awaited);
       partial += is_named && remains == Remains::partial;
       other_links += object.holders.contains(valid) ? survey.count_other_links(brick, gfid) : 0;
       names += count;

@@ -87,9 +87,10 @@ class Healer::Recovery final : public cluster::NameRecovery {
     for (const std::size_t child : file.holders)
       witnesses[child] = healer_.replicas_.read(**file.copies[child]).witness;
     const ChildSet stale = accused(witnesses, ChangeType::data);
-    if ((file.holders - stale - group.arbiters()).empty()) return Remains::lost;
     // The blame shows that clients have written to the file on the bricks that are absent now.
     const bool was_used = bricks_ != group.all() && stale.contains(bricks_ - file.holders);
+    if ((file.holders - stale - group.arbiters()).empty())
+      return was_used ? Remains::awaited : Remains::lost;
     return was_used || is_quorum(file.holders) ? Remains::whole : Remains::partial;
   }
 

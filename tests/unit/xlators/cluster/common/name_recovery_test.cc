@@ -186,6 +186,21 @@ TEST_F(NameRecoveryTest, AReturningBrickDoesNotReplaceAFileThatWasWrittenMeanwhi
   });
 }
 
+/// Of the two bricks that have served the write, only one has a good copy. Either of them leaves.
+TEST_F(NameRecoveryTest, AReturningBrickDoesNotReplaceAWrittenFileWhoseGoodCopyIsAway) {
+  with_script({"replica3", "arbiter"}, replacement, [](SimGroup& group, LostJournals& disks) {
+    for (const std::size_t leaving : {0U, 2U}) {
+      SCOPED_TRACE(leaving);
+      disks.cut_power({0, 1, 0}, {1});
+      ScriptedClient(group, {{"data-self-heal", "off"}}).run("write b/y synced");
+      group.stop(leaving);
+      group.start(1);
+      EXPECT_NE(ScriptedClient(group).files()["b/y"], "a/x");
+      EXPECT_EQ(heal_everything(group), (Files{{"a/x", "a/x"}, {"b/y", "synced"}}));
+    }
+  });
+}
+
 TEST_F(NameRecoveryTest, AReturningBrickDoesNotRemoveAFileThatWasWrittenWithoutOpenOrSync) {
   with_script({"disperse3"}, replacement, [](SimGroup& group, LostJournals& disks) {
     disks.cut_power({0, 0, 1}, {2});
