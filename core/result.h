@@ -14,7 +14,7 @@ namespace ashlar {
 
 /// Why an operation did not succeed.
 /// code    what the caller of the file system sees
-/// origin  the xlator or part that raised it; a literal or a name that lives as long as the graph
+/// origin  the xlator or part that raised it; a literal, or the result of Xlator::name()
 /// detail  one sentence for people: the culprit and the remedy; empty for ordinary fop outcomes
 /// xdata   keys that travel with a failed reply
 struct Error {

@@ -3,9 +3,26 @@
 
 #include <fmt/format.h>
 
+#include <mutex>
+#include <set>
+
 #include "core/graph.h"
 
 namespace ashlar {
+namespace {
+
+/// Graphs share their names. The set is never destroyed, because other threads can outlive main().
+const std::string& permanent_name(const std::string& name) {
+  static std::mutex mutex;
+  static auto* const names = new std::set<std::string>;
+  const std::lock_guard lock(mutex);
+  return *names->insert(name).first;
+}
+
+}  // namespace
+
+Xlator::Xlator(Setup setup)
+    : setup_(std::move(setup)), log_(setup_.name), name_(permanent_name(setup_.name)) {}
 
 Xlator::~Xlator() = default;
 

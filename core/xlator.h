@@ -34,12 +34,13 @@ struct Setup {
 /// reconfigure, dump and client_gone may not.
 class Xlator {
  public:
-  explicit Xlator(Setup setup) : setup_(std::move(setup)), log_(setup_.name) {}
+  explicit Xlator(Setup setup);
   virtual ~Xlator();
   Xlator(const Xlator&) = delete;
   Xlator& operator=(const Xlator&) = delete;
 
-  const std::string& name() const { return setup_.name; }
+  /// The string lives as long as the process, because an Error can outlive its graph.
+  const std::string& name() const { return name_; }
   const std::string& type() const { return setup_.type; }
   /// Place in Slots; unique within the graph.
   std::size_t index() const { return setup_.index; }
@@ -81,7 +82,7 @@ class Xlator {
  protected:
   /// An Error raised here.
   std::unexpected<Error> raise(Errno code, std::string detail = {}) const {
-    return fail(code, setup_.name, std::move(detail));
+    return fail(code, name_, std::move(detail));
   }
   /// Passes the event to the parents.
   void notify_parents(const Event& event);
@@ -94,6 +95,7 @@ class Xlator {
  private:
   friend class Graph;
   std::unexpected<Error> no_child(std::string_view fop_name) const;
+  const std::string& name_;
   std::vector<Xlator*> parents_;
 };
 

@@ -83,8 +83,9 @@ class ModelHistory {
     if (!shape_.grows) end_interrupted_overflows();
     if (shape_.has_check) checker.check_at_end([this] { settle(cluster_); }, [this] { look(); });
     const std::set<std::string> seen = look();
-    // Clients release their eager locks, and remove the shards of deleted files.
-    for (Nanos pause = 3s; pause < 400s; pause *= 2) {
+    // Clients release their eager locks, and remove the shards of deleted files. A brick keeps such
+    // a file for ten minutes, and so does another on which heal restores it at the end of that time.
+    for (Nanos pause = 3s; pause < 800s; pause *= 2) {
       this_fiber::sleep_for(pause);
       if (is_quiet(cluster_) && !is_heal_due(cluster_)) break;
     }

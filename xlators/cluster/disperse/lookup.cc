@@ -495,7 +495,9 @@ Result<Void> Disperse::complete_size(Call& call, const Lookup& op, const Known& 
   // A brick that is down, or has just connected, may have more of the file.
   const bool may_change = group_.up() != group_.all() || good_bricks_.epoch() != asked_at;
   const bool has_agreed_size = !known.up_to_date.empty() && now.error() == Errno::io;
-  if (may_change && !has_agreed_size) return std::unexpected(now.error());
+  // Only a lookup finds a deleted file without an fd, and its caller must not take it for gone.
+  const bool is_deleted = reply.stat.nlink == 0 && is_gone(now.error());
+  if (may_change && !has_agreed_size && !is_deleted) return std::unexpected(now.error());
   // The file can be seen and removed, though not read.
   log_.info("{}: {}", describe(op.loc), describe(now.error()));
   group_.show_size(reply.stat, EcXattrs::read(reply.xdata).size);

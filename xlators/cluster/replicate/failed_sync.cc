@@ -3,6 +3,7 @@
 
 #include <mutex>
 
+#include "protocol/cluster/directory_sync.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
@@ -63,6 +64,7 @@ void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& in
 }
 
 Result<Void> take_sync_error(Group& group, Fd& fd) {
+  if (directory_sync::is_internal(fd)) return Void{};
   OpenFd* open = group.open_fd(fd);
   return group.account(*fd.inode()).report(open ? &open->losses_seen : nullptr);
 }

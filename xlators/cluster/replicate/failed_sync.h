@@ -26,6 +26,7 @@ ChildSet blame_unless_last(Group& group, GoodReplicas& replicas, const InodePtr&
 void record_failed_sync(Group& group, GoodReplicas& replicas, const InodePtr& inode,
                         ChildSet losers, const Error& error);
 /// Returns the error that `fd` has yet to report, if there is one, and counts it as reported.
+/// A translator's own sync of a directory leaves the error for the application.
 Result<Void> take_sync_error(Group& group, Fd& fd);
 
 }  // namespace ashlar::replicate

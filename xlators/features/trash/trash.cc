@@ -10,6 +10,7 @@
 #include "core/reached.h"
 #include "core/text_parts.h"
 #include "names.h"
+#include "protocol/cluster/lost_writes.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/replace_condition.h"
@@ -368,6 +369,9 @@ Result<Void> Trash::copy_data(Call& own, const InodePtr& from, const FdPtr& to,
   for (std::uint64_t offset = 0; offset < size; offset += copy_step) {
     Read read{.fd = source, .offset = offset, .size = copy_step};
     TRY(Read::Reply part, next(own, read));
+    // Nothing would blame this brick for a wrong copy. Heal brings that of another replica.
+    if (lost_writes::loss_in(part.xdata) != 0)
+      return raise(Errno::io, "a write-back of the file has failed on this brick");
     if (part.data.empty()) break;
     Write write{.fd = to, .offset = offset, .data = part.data};
     TRY(const Write::Reply put, next(own, write));

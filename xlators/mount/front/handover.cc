@@ -46,19 +46,31 @@ Result<Void> lock(Graph& graph, const FdPtr& fd, const LockRecord& record, std::
   return Void{};
 }
 
-/// For each translator of `graph`, by Xlator::index(): the one with its name in `other`, or null.
-std::vector<Xlator*> namesakes(const Graph& graph, const Graph& other) {
-  std::vector<Xlator*> found;
-  for (const auto& xlator : graph.xlators()) found.push_back(other.find(xlator->name()));
-  return found;
+bool is_set(const Xlator& xlator) {
+  return xlator.type() == "cluster/replicate" || xlator.type() == "cluster/disperse";
 }
 
 /// Returns null unless the parent of `brick` is a replica set or a disperse set.
-const Xlator* set_of(const Xlator& brick) {
-  for (const Xlator* parent : parents_of(brick))
-    if (parent->type() == "cluster/replicate" || parent->type() == "cluster/disperse")
-      return parent;
+Xlator* set_of(const Xlator& brick) {
+  for (Xlator* parent : parents_of(brick))
+    if (is_set(*parent)) return parent;
   return nullptr;
+}
+
+/// A set is named by its position, which changes when an earlier set is removed. It is therefore
+/// recognized by its bricks, and any other translator by its name.
+Xlator* counterpart_in(const Graph& other, const Xlator& xlator) {
+  if (!is_set(xlator)) return other.find(xlator.name());
+  for (const Xlator* child : xlator.children())
+    if (const Xlator* brick = other.find(without_span(*child).name())) return set_of(*brick);
+  return nullptr;
+}
+
+/// For each translator of `graph`, by Xlator::index(): its counterpart in `other`, or null.
+std::vector<Xlator*> counterparts(const Graph& graph, const Graph& other) {
+  std::vector<Xlator*> found;
+  for (const auto& xlator : graph.xlators()) found.push_back(counterpart_in(other, *xlator));
+  return found;
 }
 
 bool has_missed(const Xlator& brick, Inode& inode) {
@@ -192,7 +204,8 @@ void keep_failed_changes(Graph& graph, SyncErrors& sync_errors) {
 
 void take_over_ledgers(Graph& from, Graph& next) {
   const NoSuspend here;
-  const std::vector<Xlator*> heirs = namesakes(from, next), predecessors = namesakes(next, from);
+  const std::vector<Xlator*> heirs = counterparts(from, next);
+  const std::vector<Xlator*> predecessors = counterparts(next, from);
   const bool has_shards = std::ranges::count(next.spec(), "features/shard", &XlatorSpec::type) > 0;
   std::vector<InodePtr> kept;  // the table could drop a shard before its file refers to it
   from.inodes().for_each([&](Inode& old) {

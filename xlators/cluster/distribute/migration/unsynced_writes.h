@@ -131,11 +131,11 @@ class UnsyncedWrites : Component {
       writes.doubted_at = lane().now();
   }
 
-  /// The subvolume that has a brick of `old`, which belongs to the previous graph. A change of the
-  /// replica count changes the subvolumes' names.
+  /// The subvolume that has a brick of `old`, which belongs to the previous graph. Only bricks keep
+  /// their names when the replica count changes or a subvolume is removed.
   std::optional<Child> heir_of(const Xlator& old) const {
-    for (const Xlator* part = xlator().graph().find(old.name()); part && !part->parents().empty();
-         part = part->parents().front())
+    const Xlator* part = old.children().empty() ? xlator().graph().find(old.name()) : nullptr;
+    for (; part && !part->parents().empty(); part = part->parents().front())
       for (const Child child : all_)
         if (xlator().children()[child] == part) return child;
     for (const Xlator* brick : old.children())

@@ -281,6 +281,26 @@ TEST_F(AbsentBrickTest, TooFewBricksDoNotReportAHole) {
   }));
 }
 
+/// Shard removes the other blocks of a file as soon as such a lookup does not find the first.
+TEST_F(AbsentBrickTest, ALookupFindsADeletedFileThatIsBeingWritten) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    auto graph = group.start_client();
+    GroupClient other(*graph, 2);
+    group.stop(1);
+    settle();
+    ASSERT_TRUE(scene.client.send(Unlink{.loc = Loc::of(scene.client.root(), "f")}));
+    for (GroupClient* client : {&scene.client, &other}) {
+      scene.write(100, 10);
+      Lookup look{.loc = Loc::of(client->graph().inodes().intern(scene.fd->gfid()))};
+      look.xdata.set_int(keys::unlinked_lookup, 1);
+      const auto found = client->send(std::move(look));
+      EXPECT_TRUE(found) << describe(found.error());
+    }
+    graph->stop();
+  }));
+}
+
 /// The reader has the file open on bricks 0 and 2. The writer changes and deletes it on 1 and 2.
 TEST_F(AbsentBrickTest, HealLeavesADeletedFileAloneIfTooFewOfItsFragmentsAgree) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {

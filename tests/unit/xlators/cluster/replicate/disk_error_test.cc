@@ -1,9 +1,11 @@
 // Bricks whose disks fail: a sync that fails once, sectors that cannot be read, xattrs that do not fit.
 #include <set>
 
+#include "protocol/cluster/directory_sync.h"
 #include "protocol/heal.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
+#include "xlators/cluster/common/sync_ledger.h"
 
 namespace ashlar {
 namespace {
@@ -299,6 +301,20 @@ TEST_F(DiskErrorTest, AFailedFsyncdirBlamesTheBrickOrFails) {
     disks.fail_once(1, "fsyncdir", Errno::nospc);
     EXPECT_EQ(sync(), Errno::nospc);
     EXPECT_EQ(disks.blamed("d"), "2") << "the last good copies";
+  });
+}
+
+/// Distribute syncs a directory in this way during a rename.
+TEST_F(DiskErrorTest, AnInternalSyncOfADirectoryLeavesALossForTheApplication) {
+  with_disks({}, [](FailingDisks& disks) {
+    const InodePtr directory = make_directory(disks.client, disks.client.root(), "d");
+    const Xlator& set = *SimGroup::gate(*disks.graph, 0).parents().front();
+    ledger::account_of(*directory, set).owe_to_next_sync(Error(Errno::io));  // as a graph switch does
+    const auto sync = [&](const FdPtr& fd) {
+      return FailingDisks::code_of(disks.client.send(Fsyncdir{.fd = fd}));
+    };
+    EXPECT_EQ(sync(Fd::anonymous(directory, O_RDONLY)), Errno::ok);
+    EXPECT_EQ(sync(directory_sync::fd_for_application(directory)), Errno::io);
   });
 }
 

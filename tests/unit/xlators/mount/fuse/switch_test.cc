@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tests/unit/xlators/mount/fuse/fuse_test.h"
+#include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/mount/front/handover.h"
 
 namespace ashlar {
@@ -278,6 +279,53 @@ TEST_F(FuseSwitch, DoesNotHappenWithoutARoot) {
     EXPECT_EQ(lookup("f2"), file);
     EXPECT_EQ(fsync(), 0);
   });
+}
+
+struct Inert final : Xlator {
+  using Xlator::Xlator;
+};
+
+/// Distribute over replica sets with one brick each. The sets are named by their position.
+std::unique_ptr<Graph> graph_of_sets(Lane& lane, const std::vector<std::string>& bricks) {
+  static const auto module_of = [](const char* type) {
+    return XlatorModule{xlator_abi_hash(), type, &XlatorFactory<Inert>::make,
+                        &XlatorFactory<Inert>::options};
+  };
+  static const XlatorModule set = module_of("cluster/replicate"), other = module_of("test/inert");
+  XlatorLoader loader("");
+  loader.add(set);
+  loader.add(other);
+  GraphSpec spec;
+  std::vector<std::string> sets;
+  for (const std::string& brick : bricks) {
+    sets.push_back("volume-replicate-" + std::to_string(sets.size()));
+    spec.push_back({brick, other.type, {}, {}});
+    spec.push_back({sets.back(), set.type, {}, {brick}});
+  }
+  spec.push_back({"volume-dht", other.type, {}, sets});
+  return Graph::build(spec, loader, lane, 0, 16).value();
+}
+
+TEST(LedgerHandover, ALossStaysWithItsSetWhenAnEarlierSetIsRemoved) {
+  SimLane lane(1);
+  lane.spawn([&] {
+    auto old = graph_of_sets(lane, {"a", "b", "c"});
+    const auto next = graph_of_sets(lane, {"b", "c"});
+    const Gfid gfid = lane.new_gfid();
+    const InodePtr file = next->inodes().intern(gfid, S_IFREG);
+    {
+      const InodePtr before = old->inodes().intern(gfid, S_IFREG);
+      const Xlator& set = *old->find("volume-replicate-1");
+      ledger::account_of(*before, set).owe_to_next_sync(Error(Errno::io, set.name()));
+      front::take_over_ledgers(*old, *next);
+    }
+    old.reset();
+    EXPECT_TRUE(ledger::account_of(*file, *next->find("volume-replicate-1")).report());
+    const Result<Void> synced = ledger::account_of(*file, *next->find("volume-replicate-0")).report();
+    ASSERT_FALSE(synced);
+    EXPECT_EQ(synced.error().origin, "volume-replicate-1") << "it outlives its graph";
+  });
+  lane.run();
 }
 
 }  // namespace
