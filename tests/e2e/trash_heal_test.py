@@ -5,9 +5,10 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import snapshots
+from lib.case import timeout
 from lib.disks import SHARDS, DiskVolume
 from lib.kinds import create, for_kinds
-from lib.shell import wait_for
+from lib.shell import run, wait_for
 
 DATA = os.urandom(100_000)
 
@@ -80,6 +81,26 @@ def the_trash_directory_keeps_its_attributes_when_disks_are_replaced(box, kind):
         wait_for("the same trash on all bricks", timeout_s=60, poll_s=0.3,
                  condition=lambda: {attributes(brick) for brick in volume.bricks} == {(0o700, True, 1)})
         DiskVolume(node, volume.name, *volume.bricks).wait_until_healed()
+
+
+@timeout(120)
+def test_a_replica_with_a_failed_write_back_puts_no_wrong_copy_into_the_trash(box):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "replica3", options=[("features.trash", "on")])
+    mount = node.mount(node, "vol")
+    (mount / "d").mkdir()
+    volume.sync()
+    content = os.urandom(4 << 20)
+    (mount / "d/file").write_bytes(content)
+    volume.disks[0].fail_writeback()
+    assert run(["sync", "-f", volume.disks[0].path], check=False).returncode != 0
+    volume.disks[0].restore_writeback()
+    volume.disks[0].drop_cached_data()
+    os.truncate(mount / "d/file", 0)
+    assert all(path.read_bytes() == content for path in volume.bricks[0].glob(".trashcan/d/*"))
+    node.gluster("volume", "heal", "vol")
+    wait_for("the right copy on all bricks", timeout_s=60, poll_s=0.3, condition=lambda: all(
+        [path.read_bytes() == content for path in brick.glob(".trashcan/d/*")] == [True] for brick in volume.bricks))
 
 
 @for_kinds("replica3", "disperse", "disperse6", is_slow=True)

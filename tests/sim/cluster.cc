@@ -284,6 +284,7 @@ bool Cluster::is_unverified(std::size_t brick) {
 /// so before. A dispersed brick needs no blame: it has no version.
 bool Cluster::renew_brick(std::size_t brick) {
   kill_brick(brick);
+  if (bricks_[brick]->ledger) bricks_[brick]->ledger->lost_disk();
   // The root's xattrs are lost with a disk, and stay where somebody removed what was in the directory.
   if (streams_.phases.one_in(2)) {
     std::filesystem::remove_all(path(brick));

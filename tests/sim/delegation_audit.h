@@ -32,6 +32,8 @@ class DelegationLedger {
 
   /// A restarted brick delays only changes.
   void restarted();
+  /// The record of the leases is lost with the disk.
+  void lost_disk() { holders_.clear(); }
   void renewing(const Call& call, const Dict& request);
   void renewed(const Call& call, Nanos arrived, const Dict& reply);
   /// request  the xdata that has the keys of the ACQUIRE

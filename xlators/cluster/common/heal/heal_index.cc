@@ -252,13 +252,15 @@ class HealDaemon::Sweep {
     return Void{};
   }
 
+  /// The source of a migration does not count, because clients use the file on another subvolume.
   /// cost  1 round trip. Suspends.
   bool is_open(const IndexEntry& entry) {
     Call call = deleted_files::reaching(daemon_call());
     Lookup op{.loc = Loc::of(inode_of(entry))};
     op.xdata.set_int(keys::open_fd_count, 0);
     const auto found = group_.wind(child_, call, op);
-    return found && found->xdata.get_int(keys::open_fd_count).value_or(0) > 0;
+    return found && (found->stat.mode & 07777) != S_ISVTX &&
+           found->xdata.get_int(keys::open_fd_count).value_or(0) > 0;
   }
 
   void heal_deleted(const Gfid& gfid, const deleted_files::SurveyedFile& file) {

@@ -65,16 +65,19 @@ ChildSet NameRecovery::find_valid(const NameSurvey& survey, const Locks& locks,
 
 /// A valid brick that has no name for a file has either removed it or lost its creation. In the
 /// first case it is further on than the reference, and ranks higher unless the file has no content
-/// to lose. In the second case nothing has made the file durable, so it may be empty.
+/// to lose. In the second case nothing has made the file durable, so it may be empty. An
+/// empty linkto file of distribute has no content to lose in any case.
 std::vector<Gfid> NameRecovery::find_unsynced_files(const NameSurvey& survey, const Locks& locks,
                                                     const Assessment& assessment, ChildSet valid,
                                                     std::size_t reference) {
   for (const auto& [directory, lock] : locks) valid -= lock->unfilled;
   std::vector<Gfid> files;
-  for (const auto& [gfid, object] : survey.objects)
+  for (const auto& [gfid, object] : survey.objects) {
+    const bool is_linkto = object.stat.mode == (S_IFREG | S_ISVTX) && object.stat.size == 0;
     if (may_be_new(assessment.at(gfid)) && survey.count_names(reference, gfid) > 0 &&
-        !(object.holders - object.hiding).contains(valid))
+        (is_linkto || !(object.holders - object.hiding).contains(valid)))
       files.push_back(gfid);
+  }
   return files;
 }
 

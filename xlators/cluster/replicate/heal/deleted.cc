@@ -17,6 +17,10 @@ Result<Void> Healer::restore_deleted(const Call& caller, const InodePtr& inode) 
   if ((having | lacking) != group_.all() && !group_.quorum().may_heal(having)) return Void{};
   const ChildSet sources =
       having - group_.arbiters() - self_accused(found.witnesses, ChangeType::data);
+  if (sources.empty() && (having | lacking) == group_.all())
+    return group_.raise(Errno::nodata,
+                        "the file is deleted, and no good replica of it remains; close it on all "
+                        "clients");
   if (sources.empty()) return Void{};
   // The brick that has lost the file may have had the only blame against the other.
   if (ThinArbiter* arbiter = group_.thin_arbiter()) {

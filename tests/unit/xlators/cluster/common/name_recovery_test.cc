@@ -217,6 +217,32 @@ TEST_F(NameRecoveryTest, AReturningBrickDoesNotRemoveAFileThatWasWrittenWithoutO
   });
 }
 
+/// A rename between subvolumes leaves such a name. One brick is enough to restore a linkto file.
+TEST_F(NameRecoveryTest, ALinktoFileThatOnlyOneBrickHasReplacesAFile) {
+  REQUIRE_BRICKS(simulate(1, plan_of("disperse3"), [](SimGroup& group) {
+    ScriptedClient(group).run("mkdir a, put a/x");
+    group.stop(2);
+    {
+      ScriptedClient user(group);
+      Mknod make{.loc = user.find("a/y").value(), .mode = S_IFREG | S_ISVTX};
+      make.xdata.set_gfid(keys::gfid_req, Lane::current().new_gfid());
+      const auto made = user.client.send(std::move(make));
+      ASSERT_TRUE(made);
+      EXPECT_TRUE(user.client.send(Setattr{.loc = Loc::of(user.client.inode(made->stat)),
+                                           .stbuf = {.mode = S_ISVTX},
+                                           .valid = setattr_valid::mode}));
+      user.run("mv a/y a/x, sync a");
+      settle();
+    }
+    group.cut_power(0);
+    group.cut_power(1);
+    group.start(0);
+    group.start(2);
+    EXPECT_EQ(ScriptedClient(group).files(), (Files{{"a/x", ""}}));
+    EXPECT_EQ(heal_everything(group), (Files{{"a/x", ""}}));
+  }));
+}
+
 TEST_F(NameRecoveryTest, FilesThatOnlyTwoBricksHaveSurviveALostChmodAndRename) {
   REQUIRE_BRICKS(simulate(1, plan_of("disperse3"), [](SimGroup& group) {
     ScriptedClient(group).run("mkdir a");

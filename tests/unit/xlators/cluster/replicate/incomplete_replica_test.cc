@@ -670,6 +670,45 @@ TEST_F(IncompleteReplicaTest, AClientRestoresTheDeletedFileThatItsQuorumLacks) {
   });
 }
 
+/// Blames the first brick for the data of the file, on that brick.
+void blame_first_replica(Graph& graph, const FdPtr& fd) {
+  Call call;
+  Fxattrop add{.fd = fd, .flags = XattropFlags::add32};
+  add.dict.set_bytes(DictKey("trusted.afr." + SimGroup::child(0)),
+                     std::string("\0\0\0\1\0\0\0\0\0\0\0\0", 12));
+  EXPECT_TRUE(SimGroup::gate(graph, 0).fop(call, add));
+}
+
+TEST_F(IncompleteReplicaTest, ADeletedFileWithoutAGoodCopyLeavesTheIndex) {
+  with({.bricks = 2}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    const FdPtr fd = open_file(client, "f");
+    blame_first_replica(*graph, fd);
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+    without(1, [&] {
+      std::filesystem::remove(group->path(1) + "/.glusterfs/unlink/" + fd->gfid().text());
+    });
+    run_daemon();
+    EXPECT_EQ(index_of(group->path(0)), std::vector<std::string>());
+  });
+}
+
+TEST_F(IncompleteReplicaTest, TheDeletedSourceOfAMigrationLeavesTheIndexWhileItIsOpen) {
+  with({}, [&](GroupClient& client) {
+    make_file(client, "f", "content");
+    const FdPtr fd = open_file(client, "f");
+    settle();
+    for (std::size_t brick = 0; brick < group->size(); ++brick) {
+      set_xattr(group->path(brick) + "/f", "trusted.glusterfs.dht.linkto", "other");
+      std::filesystem::permissions(group->path(brick) + "/f", std::filesystem::perms::sticky_bit);
+    }
+    blame_first_replica(*graph, fd);
+    ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+    run_daemon();
+    EXPECT_EQ(index_of(group->path(0)), std::vector<std::string>());
+  });
+}
+
 TEST_F(IncompleteReplicaTest, AnOpenFailsIfTheArbiterHasJustRemovedTheFileAndABrickIsDown) {
   for (const bool has_missed_creation : {false, true})
     with({.has_arbiter = true}, [&](GroupClient& client) {
