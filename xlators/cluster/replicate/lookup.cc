@@ -78,12 +78,16 @@ std::size_t prefer_linkto(const Answers<Lookup>& answers, ChildSet having, std::
   return chosen;
 }
 
-/// Fails if an object seems to be gone, but a child may still have it. Heal would restore it from
-/// there if its removal was interrupted, and without its name that cannot be ruled out.
+/// Fails if some children have removed a file, but others may still have it. Heal can undo or
+/// complete a removal that was interrupted, and without the name that cannot be ruled out.
 Result<Void> check_no_return(Group& group, const Answers<Lookup>& answers) {
   const ChildSet having = succeeded(answers), lacking = without_object(answers);
-  if (lacking.empty() || lacking == group.all()) return Void{};
-  if (!having.empty() && group.quorum().is_met(having)) return Void{};
+  const ChildSet named =
+      having.where([&](std::size_t child) { return (*answers[child])->stat.nlink > 0; });
+  if (named.empty() || named == (having | lacking)) {
+    if (lacking.empty() || lacking == group.all()) return Void{};
+    if (!having.empty() && group.quorum().is_met(having)) return Void{};
+  }
   return group.raise(Errno::notconn,
                      "a brick may still have the removed file; start the bricks that are down, and "
                      "let self-heal run");

@@ -41,7 +41,7 @@ class NameRecovery {
     unsynced,
     /// The same, except that the last checkpoint of a brick has. The others may have made none.
     barely_checkpointed,
-    lost,  ///< These bricks cannot restore its content, on which a program may rely.
+    lost,     ///< These bricks cannot restore its content, on which a program may rely.
     awaited,  ///< Clients have used it since the power loss, and an absent brick has its content.
   };
   static bool is_unreadable(Remains remains) { return remains > Remains::partial; }

@@ -709,6 +709,25 @@ TEST_F(IncompleteReplicaTest, TheDeletedSourceOfAMigrationLeavesTheIndexWhileItI
   });
 }
 
+/// Shard drops the removal marker of a file for which this lookup reports a name.
+TEST_F(IncompleteReplicaTest, ASettlingLookupFailsWhileOnlyOneReplicaHasRemovedTheFile) {
+  for (const std::size_t bricks : {2U, 3U})
+    for (const bool is_open : {false, true})
+      with({.bricks = bricks}, [&](GroupClient& client) {
+        make_file(client, "f", "content");
+        settle();
+        const FdPtr fd = is_open ? open_file(client, "f") : FdPtr();
+        Lookup look{.loc = Loc::of(named(client, "f").inode)};
+        look.xdata.set_int(keys::unlinked_lookup, 1);
+        look.xdata.set_int(cluster::settle_name_key, 1);
+        EXPECT_EQ(outcome(client, look), Errno::ok);
+        Call call;
+        Unlink interrupted{.loc = Loc::of(client.root(), "f")};
+        ASSERT_TRUE(SimGroup::gate(*graph, 1).fop(call, interrupted));
+        EXPECT_EQ(outcome(client, look), Errno::notconn) << is_open;
+      });
+}
+
 TEST_F(IncompleteReplicaTest, AnOpenFailsIfTheArbiterHasJustRemovedTheFileAndABrickIsDown) {
   for (const bool has_missed_creation : {false, true})
     with({.has_arbiter = true}, [&](GroupClient& client) {
