@@ -46,6 +46,7 @@ THREADED += ("csi/",)  # gRPC calls the driver on threads, and libgfapi blocks
 # Folders that may use thread-level locks, with the reason.
 MAY_LOCK = {
     "core/report.cc": "all lanes of a process share the table of sinks",
+    "core/xlator.cc": "all lanes of a process share the names of the translators",
     "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
     "xlators/features/index/": "offloaded reads of an index directory share its stream",
     "glusterd/services/creation_journal.": "all its methods run in offloaded work",

@@ -309,7 +309,8 @@ TEST_F(DiskErrorTest, AnInternalSyncOfADirectoryLeavesALossForTheApplication) {
   with_disks({}, [](FailingDisks& disks) {
     const InodePtr directory = make_directory(disks.client, disks.client.root(), "d");
     const Xlator& set = *SimGroup::gate(*disks.graph, 0).parents().front();
-    ledger::account_of(*directory, set).owe_to_next_sync(Error(Errno::io));  // as a graph switch does
+    ledger::account_of(*directory, set)
+        .owe_to_next_sync(Error(Errno::io));  // as a graph switch does
     const auto sync = [&](const FdPtr& fd) {
       return FailingDisks::code_of(disks.client.send(Fsyncdir{.fd = fd}));
     };

@@ -321,7 +321,8 @@ TEST(LedgerHandover, ALossStaysWithItsSetWhenAnEarlierSetIsRemoved) {
     }
     old.reset();
     EXPECT_TRUE(ledger::account_of(*file, *next->find("volume-replicate-1")).report());
-    const Result<Void> synced = ledger::account_of(*file, *next->find("volume-replicate-0")).report();
+    const Result<Void> synced =
+        ledger::account_of(*file, *next->find("volume-replicate-0")).report();
     ASSERT_FALSE(synced);
     EXPECT_EQ(synced.error().origin, "volume-replicate-1") << "it outlives its graph";
   });
