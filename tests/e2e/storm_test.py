@@ -190,6 +190,12 @@ def test_2_groups_of_3_copies(box):
     storm(box, 6, ("replica", "3"), 1, lambda volume, _: expect_equal(volume, 3))
 
 
+def expect_right_fragments(volume, mount):
+    # Heal info omits a directory while the killed client's lock on it remains, or while heal holds that lock.
+    wait_for("empty heal indices", lambda: not fragments.waiting(volume.bricks), timeout_s=HEALED_WITHIN_S, poll_s=0.5)
+    fragments.assert_right(mount, volume.bricks, 2)
+
+
 @LIMIT
 def test_fragments_without_any_2(box):
-    storm(box, 6, ("disperse", "6", "redundancy", "2"), 2, lambda volume, mount: fragments.assert_right(mount, volume.bricks, 2))
+    storm(box, 6, ("disperse", "6", "redundancy", "2"), 2, expect_right_fragments)

@@ -53,6 +53,9 @@ Result<Void> check_removal(Group& group, Call& call, const std::list<LockRef>& l
   if (std::ranges::none_of(locks, is_in_doubt)) return Void{};
   const Answers<Lookup> found = group.wind_all(members, call, look);
   const ChildSet having = succeeded(found);
+  // A member that has just gone down counts as little as a brick that was down before.
+  if (const ChildSet up = members - failed_with(found, Errno::notconn); group.is_quorum(up))
+    members = up;
   // A quorum with the old name is no proof: the replaced file may have had no fragment to spare.
   if (having == members || group.is_quorum(without_object(found))) return Void{};
   std::set<Gfid> checked;

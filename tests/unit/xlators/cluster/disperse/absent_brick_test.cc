@@ -281,6 +281,27 @@ TEST_F(AbsentBrickTest, TooFewBricksDoNotReportAHole) {
   }));
 }
 
+TEST_F(AbsentBrickTest, ARemovalSucceedsWhileASecondBrickDies) {
+  for (const bool is_rename : {false, true})
+    REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
+      Scene scene(group, {{"background-heals", "0"}});
+      group.stop(1);
+      settle();
+      make_file(scene.client, "g", "content");
+      settle();
+      bool is_dead = false;
+      SimGroup::gate(*scene.graph, 0).before = [&](std::string_view fop) {
+        is_dead |= fop == Lookup::name;
+        return is_dead ? Errno::notconn : Errno::ok;
+      };
+      const Loc f = Loc::of(scene.client.root(), "f"), g = Loc::of(scene.client.root(), "g");
+      EXPECT_TRUE(is_rename ? scene.client.send(Rename{.from = g, .to = f}).has_value()
+                            : scene.client.send(Unlink{.loc = f}).has_value());
+      EXPECT_TRUE(is_dead);
+      scene.stop_client();
+    }));
+}
+
 /// Shard removes the other blocks of a file as soon as such a lookup does not find the first.
 TEST_F(AbsentBrickTest, ALookupFindsADeletedFileThatIsBeingWritten) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
