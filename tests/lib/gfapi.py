@@ -5,10 +5,11 @@ import re
 import subprocess
 from pathlib import Path
 
-# The interpreter for programs that load libgfapi. ThreadSanitizer's runtime cannot be loaded later, with the library.
+# The interpreter for programs that load libgfapi. A sanitizer's runtime misses the start of threads if it is loaded only
+# with the library, and then reports errors that do not exist. Python does not free its own memory when it exits.
 PYTHON = ["/usr/bin/python3"]
 if runtime := os.environ.get("ASHLAR_SANITIZER_RUNTIME"):
-    PYTHON = ["env", f"LD_PRELOAD={runtime}", *PYTHON]
+    PYTHON = ["env", f"LD_PRELOAD={runtime}", "LSAN_OPTIONS=detect_leaks=0", *PYTHON]
 
 
 def environment(node, product=None):
