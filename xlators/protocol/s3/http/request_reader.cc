@@ -26,9 +26,13 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
   /// Parses what it can of `input`. Returns false if it needs more bytes to continue.
   Result<bool> feed(Lookahead& input) {
     namespace http = boost::beast::http;
-    if (input.view().empty()) return false;
+    // Beast aborts if it has to continue with less than the shortest end of a chunked body.
+    constexpr std::string_view shortest_end = "0\r\n\r\n";
+    if (input.view().size() < (is_within_chunk_header_ ? shortest_end.size() : 1)) return false;
     ErrorCode error;
+    const bool is_in_body = is_header_done();
     input.consume(put(boost::asio::const_buffer(input.view().data(), input.view().size()), error));
+    is_within_chunk_header_ = is_in_body && error == http::error::need_more;
     if (error == http::error::need_more) return false;
     if (error == http::error::header_limit) return too_large();
     // Newer versions of Beast limit the line before a chunk themselves, and report it in this way.
@@ -78,6 +82,8 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
   void on_body_init_impl(const boost::optional<std::uint64_t>&, ErrorCode&) override {}
   void on_chunk_header_impl(std::uint64_t, Text, ErrorCode&) override {}
   void on_finish_impl(ErrorCode&) override {}
+
+  bool is_within_chunk_header_ = false;
 };
 
 RequestReader::RequestReader(Source& wire) : input_(wire, head_bytes_max) {}
