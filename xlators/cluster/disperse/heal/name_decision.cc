@@ -57,12 +57,17 @@ NameDecision decide_name(const NameState& name) {
     if (may_exist && (may_be_gone || needs_absent) && !name.down.empty()) return {.action = wait};
 
     // 4. An object stays if enough bricks have it. A directory can be restored from one brick, so
-    // it also stays if too few bricks lack it for a removal to have been acknowledged.
-    const bool stays = may_exist || (object.type == S_IFDIR && !may_be_gone) || is_new_in_trash;
+    // it also stays if too few bricks lack it for a removal to have been acknowledged. If no
+    // up-to-date brick lacks it, the disks that were replaced count too, because they may return.
+    const ChildSet witnesses = current & filled;
+    const bool may_be_on_old_disks = !witnesses.empty() && named.contains(witnesses) &&
+                                     is_enough(holders | name.down | name.unfilled);
+    const bool stays = may_exist || may_be_on_old_disks ||
+                       (object.type == S_IFDIR && !may_be_gone) || is_new_in_trash;
     if (stays && !is_lost)
       return {.action = keep,
               .named = named,
-              .removers = (current & filled) - holders,
+              .removers = witnesses - holders,
               .has_rival = !candidates.empty()};
   }
 

@@ -90,6 +90,14 @@ TEST(NameDecision, KeepsAFileThatEnoughBricksHaveUnderAnyName) {
           {"a-----", "mmmmmm", "a? keep a", "-aaaaa"}});
 }
 
+TEST(NameDecision, KeepsAFileThatReplacedDisksMayComplete) {
+  expect({{"aa----", "mmssuu", "a? keep a"},
+          {"aaa---", "mmmssu", "a? keep a"},
+          {"aaa---", "mmmsss", "a? remove"},
+          {"aa----", "mmsssu", "a? remove"},
+          {"aa----", "mmmsuu", "a? remove"}});
+}
+
 TEST(NameDecision, KeepsADirectoryUnlessItsRemovalMayHaveBeenAcknowledged) {
   expect({{"ddd---", "mmmmmm", "d? keep d -3 -4 -5"},
           {"dd----", "mmmmmm", "d? remove"},
