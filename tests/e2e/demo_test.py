@@ -17,7 +17,7 @@ from pathlib import Path
 from lib.case import timeout
 from lib.shell import run, wait_for
 
-TOOLS = Path(__file__).resolve().parents[2] / "tools"
+ROOT_OF_TREE = Path(__file__).resolve().parents[2]
 CAPABILITIES = ("chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service net_raw sys_chroot mknod "
                 "audit_write setfcap").split()
 ROOT = []
@@ -35,7 +35,8 @@ class Machine:
         box.scratch.chmod(0o755)
         self.tree, self.home, self.image = box.local("tree"), box.local("home"), []
         os.chown(self.home, UID, UID)
-        shutil.copytree(TOOLS, self.tree / "tools")
+        for directory in ("tools", "core", "docs", "rpc"):  # the demo commits the last three to a repository
+            shutil.copytree(ROOT_OF_TREE / directory, self.tree / directory)
         self.replace("tools/install-deps", "")
         if box.ours.is_packaged:
             run(["mount", "-t", "overlay", "-o", f"lowerdir={box.ours.installed()}:/usr", "overlay", "/usr"])

@@ -91,7 +91,7 @@ def test_a_scrub_continues_after_a_kill_and_misses_no_file(box):
 
 @timeout(400)
 def test_a_quota_count_continues_after_a_kill(box):
-    volume = filled_volume(box)
+    volume = filled_volume(box, CHECKED_FILES)
     quota.quota(volume, "enable")
     quota.quota(volume, "limit-usage", "/", "1GB")
     wait_for("the first count", lambda: "counted " in brick_log(volume), timeout_s=120)
