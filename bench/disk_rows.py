@@ -10,12 +10,13 @@ from typing import Any
 
 import contenders
 import slow_disks
-from disk_report import DiskSample
+from cost_tables import DiskSample
 from disk_workloads import LIMIT_S, Step, make_steps
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
 VOLUMES = ("replica-3", "2x3", "disperse-4+2")
+SAMPLE, FIGURES = DiskSample, ("time_ms", "reads", "flushes")
 
 _AFTERMATH_S = 2  # the counts include the work that a product postpones for this long
 _START_S = 6  # the daemons of a volume connect and look for work

@@ -20,6 +20,13 @@ class Model(NamedTuple):
 MODELS = {"hdd": Model(8000, 8000, 200), "ssd": Model(100, 1000, 500)}
 
 
+def requests_of_disk(path: Path) -> tuple[int, int]:
+    """The kernel's counts of completed reads and flushes on the device that holds `path`."""
+    device = path.stat().st_dev
+    columns = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()
+    return int(columns[0]), int(columns[15])
+
+
 class SlowDisk:
     """A loop device on a file that slow_disk.c serves. `path` is its mount point. It ends with the sandbox."""
 
@@ -44,10 +51,7 @@ class SlowDisk:
         self.mount()
 
     def requests(self) -> tuple[int, int]:
-        """The kernel's counts of completed reads and flushes."""
-        device = self.path.stat().st_dev
-        columns = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()
-        return int(columns[0]), int(columns[15])
+        return requests_of_disk(self.path)
 
 
 def make(box: Any, model: Model, count: int) -> list[SlowDisk]:

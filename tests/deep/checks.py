@@ -122,7 +122,8 @@ def run_bench_smoke(runner: Runner, programs: Path | None = None) -> Counts:
     build = runner.build()
     smoke = (ROOT / "tools/bench", "--smoke", "--build", programs or build, "--image", build / "stage",
              "--json", build / "bench-smoke.json")
-    return tallied(*smoke, "--disks", "ssd", "--volume", "replica-3") + tallied(*smoke)
+    replicated = (*smoke, "--volume", "replica-3")
+    return tallied(*replicated, "--disks", "ssd") + tallied(*replicated, "--cpu") + tallied(*smoke)
 
 
 def run_campaign(runner: Runner) -> Counts:

@@ -1,7 +1,7 @@
-"""The tables of `tools/bench --disks`, in Markdown."""
+"""The samples of `tools/bench --disks` and `--cpu`, and their tables in Markdown."""
 
 import statistics
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 
@@ -16,6 +16,22 @@ class DiskSample(NamedTuple):
     flushes: float
 
 
+class CpuSample(NamedTuple):
+    """The figures are for one operation, and are the sums of all clients, bricks or disks."""
+
+    volume: str
+    row: str
+    contender: str
+    clients_us: float
+    bricks_us: float
+    flushes: float
+    rpcs: float
+
+    @property
+    def cpu_us(self) -> float:
+        return self.clients_us + self.bricks_us
+
+
 def _line(cells: Iterable[str]) -> str:
     return f"| {' | '.join(cells)} |"
 
@@ -28,8 +44,8 @@ def _ratio(value: float) -> str:
     return f"**{value:.2f}**" if value < 1 else f"{value:.1f}"
 
 
-def tables(samples: list[DiskSample]) -> Iterator[str]:
-    """Yields the lines of a table of medians for each volume, and of one with the ratios to GlusterFS."""
+def tables(samples: Sequence[DiskSample | CpuSample], figures: Sequence[str]) -> Iterator[str]:
+    """Yields the lines of a table of medians for each volume, and of one with the first figure's ratios to GlusterFS."""
     volumes = list(dict.fromkeys(sample.volume for sample in samples))
     rows = list(dict.fromkeys(sample.row for sample in samples))
     names = list(dict.fromkeys(sample.contender for sample in samples))
@@ -37,14 +53,14 @@ def tables(samples: list[DiskSample]) -> Iterator[str]:
     def median(figure: str, *key: str) -> float:
         return float(statistics.median(getattr(sample, figure) for sample in samples if sample[:3] == key))
 
-    columns = [(figure, name) for figure in ("time_ms", "reads", "flushes") for name in names]
+    columns = [(figure, name) for figure in figures for name in names]
     for volume in volumes:
         yield f"\n{volume}, for one operation:"
         yield _head([f"{figure.removeprefix('time_')}, {name}" for figure, name in columns])
         for row in rows:
             yield _line([row, *(f"{median(figure, volume, row, name):.2f}" for figure, name in columns)])
     for name in (name for name in names if name != "gluster" and "gluster" in names):
-        ratios = [[median("time_ms", volume, row, "gluster") / median("time_ms", volume, row, name)
+        ratios = [[median(figures[0], volume, row, "gluster") / median(figures[0], volume, row, name)
                    for volume in volumes] for row in rows]
         means = [statistics.geometric_mean(column) for column in zip(*ratios)]
         yield f"\nThe speed of {name} as a multiple of gluster's:"
