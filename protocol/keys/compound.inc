@@ -68,6 +68,9 @@ ASHLAR_KEY(compound_keys, before_rmdir, "ashlar.before-rmdir", gfid, both, neutr
 /// In an RMDIR: a FirstLock on the entries of the directory, which the brick releases if it has
 /// removed the directory. In the reply, with the value 1: the lock has been released.
 ASHLAR_KEY(compound_keys, then_unlock, "ashlar.then-unlock", bytes, both, neutral)
+/// The same for a FirstLock on the data, with which disperse locks a directory. Bricks before 0.5.0
+/// would reject that in `then_unlock`.
+ASHLAR_KEY(compound_keys, then_unlock_inode, "ashlar.then-unlock-inode", bytes, both, neutral)
 
 // --- The atomic PUT (protocol/compound/atomic_put.h) ---------------------------------------------
 

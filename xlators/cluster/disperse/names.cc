@@ -269,10 +269,14 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   std::list<LockRef> locks;
   std::list<Turn> turns;
   std::vector<HeldLock*> changed;
+  [[maybe_unused]] HeldLock* removed = nullptr;
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
     locks_.record_names(*locks.emplace_back(locks_, std::move(acquired)), one.names);
-    if (one.changes) changed.push_back(&*locks.back());
+    if (one.changes)
+      changed.push_back(&*locks.back());
+    else
+      removed = &*locks.back();
     turns.emplace_back(good_bricks_.state(*one.directory).names, Extent::of_names(one.names));
   }
   const auto members = [&] { return members_of(group_, locks); };
@@ -294,8 +298,12 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   HeldLockPtr created;
   if constexpr (std::same_as<F, Create>)
     created = locks_.request_with_create(request, targets, call);
+  if constexpr (std::same_as<F, Rmdir>)
+    if (removed) removed->request_unlock_with(request);
   is_sent = true;
   Answers<F> answers = send(targets, with_unfilled_directory(locks), call, request);
+  if constexpr (std::same_as<F, Rmdir>)
+    if (removed) removed->record_unlocked(answers);
   if constexpr (std::same_as<F, Create>)
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();

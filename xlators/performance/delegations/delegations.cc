@@ -327,6 +327,7 @@ Result<typename F::Reply> ClientDelegations::change(Call& call, F& op) {
     if constexpr (std::same_as<F, Rmdir>)
       if (const Gfid gfid = cache_.find_name(op.loc); !op.loc.inode && !gfid.is_null())
         op.loc.inode = inodes().intern(gfid, cache_.object(gfid)->type);
+    if constexpr (NewEntry<F>) directories_.record_new_entry(op.loc.pargfid());
     OwnChange change(cache_, directories_, call, op);
     call.time_flags |= tracked_flag;
     if constexpr (std::same_as<F, Unlink>) {

@@ -317,16 +317,31 @@ void Directories::list_again(const Gfid& gfid) {
   trim();
 }
 
-/// A program that creates one directory after another is going to fill them.
+/// A program that creates one directory after another is going to fill them. If it does not, the
+/// delegations only delay another client's rmdir.
 Id Directories::expect_new(const Gfid& parent, const Gfid& gfid) {
   const Nanos now = self_.lane().now();
   const bool is_series = std::exchange(last_mkdir_, now) > now - std::chrono::seconds(1);
-  if (!(is_series || cache_.directory(parent)) || !may_acquire(gfid) || !leases_.use() ||
-      !may_acquire(gfid))
-    return 0;
+  if (!is_series) empty_directories_ = 0;
+  if (!(is_series || cache_.directory(parent)) || !may_acquire(gfid)) return 0;
+  const bool is_allowed = empty_directories_ < empty_allowed_;
+  history_of(gfid).is_new = is_allowed ? History::New::delegated : History::New::not_delegated;
+  if (!is_allowed) return 0;
+  ++empty_directories_;
+  if (!leases_.use() || !may_acquire(gfid)) return 0;
   Directory& directory = add(gfid);
   directory.is_new = true;
   return directory.id;
+}
+
+/// Some programs, such as rsync, create all subdirectories before they fill the first.
+void Directories::record_new_entry(const Gfid& directory) {
+  const auto history = histories_.find(directory);
+  if (history == histories_.end()) return;
+  const History::New was = std::exchange(history->second.is_new, History::New::no);
+  if (was != History::New::no) empty_directories_ = 0;
+  if (was == History::New::not_delegated)
+    empty_allowed_ = std::min(2 * empty_allowed_, empty_allowed_max);
 }
 
 bool Directories::acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send) {
@@ -411,6 +426,7 @@ bool Directories::recalled(Id id, bool is_contended) {
   const Directory* directory = cache_.by_id(id);
   if (!directory) return returning_.contains(id);
   ++recalls_;
+  if (directory->is_new && directory->names.empty()) empty_allowed_ = empty_allowed_min;
   if (is_contended) pause(directory->gfid);
   if (is_contended) history_of(directory->gfid).write.extend(self_.lane().now());
   drop(directory->gfid);

@@ -60,6 +60,8 @@ class Directories {
   /// Registers the delegation of a directory that this client is about to create. Returns 0 if it
   /// is not worth asking for.
   Id expect_new(const Gfid& parent, const Gfid& gfid);
+  /// This client is adding a name to the directory.
+  void record_new_entry(const Gfid& directory);
   /// Runs `send`, which sends `op`. The ACQUIRE needs no listing. It is attached to `op`, or sent
   /// beside it to bricks of an earlier release. Suspends.
   bool acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send);
@@ -90,7 +92,10 @@ class Directories {
     bool has_tried_short_listing = false;
     Pause read, write;
     Gfid parent;
+    /// Set while the directory is empty, if this client has created it.
+    enum class New : std::uint8_t { no, delegated, not_delegated } is_new = New::no;
   };
+  static constexpr std::uint32_t empty_allowed_min = 8, empty_allowed_max = 1024;
 
   History& history_of(const Gfid& gfid);
   void pause(const Gfid& gfid);
@@ -130,6 +135,9 @@ class Directories {
   std::set<Id> returning_;               ///< Dropped, but still needed on the bricks.
   std::set<Id> unconfirmed_;  ///< Logged directories that the bricks have not granted yet.
   Nanos last_mkdir_ = Nanos::min(), last_change_ = Nanos::min(), writing_until_ = Nanos::min();
+  /// How many directories this client has created since it last began to fill one, and how many of
+  /// those get a delegation.
+  std::uint32_t empty_directories_ = 0, empty_allowed_ = empty_allowed_min;
   bool has_expiry_timer_ = false;
   bool sends_upcalls_ = false, has_renewal_timer_ = false;
   Condition idle_;

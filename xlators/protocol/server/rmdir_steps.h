@@ -12,15 +12,17 @@
 namespace ashlar::server {
 
 /// Removes the key from `xdata`, and returns the lock on the directory that it describes, if any.
-/// errors  inval: the value is not a lock on entries
-inline Result<std::optional<LockBeforeFop>> take_entry_lock(Xlator& brick, const Call& call,
+/// errors  inval: the value is not the kind of lock that the key is for
+inline Result<std::optional<LockBeforeFop>> take_directory_lock(Xlator& brick, const Call& call,
                                                             Dict& xdata, KeyName key,
                                                             const InodePtr& directory) {
   using compound_keys::FirstLock;
   if (!xdata.contains(key)) return std::nullopt;
   const auto wanted = FirstLock::decode(xdata.get_bytes(key).value_or(std::string_view()));
   xdata.erase(key);
-  if (!wanted || wanted->kind != FirstLock::Kind::entries || !directory)
+  const bool is_on_inode = key.text == compound_keys::then_unlock_inode.text;
+  const FirstLock::Kind kind = is_on_inode ? FirstLock::Kind::data : FirstLock::Kind::entries;
+  if (!wanted || wanted->kind != kind || !directory)
     return fail(Errno::inval, "server",
                 std::string(key.text) + " is malformed or names no directory");
   return LockBeforeFop(brick, call, *wanted, directory);
@@ -32,7 +34,7 @@ inline Result<Lookup::Reply> run_with_rmdir_step(Xlator& brick, Call& call, Look
   if (gfid.is_null()) return brick.fop(call, op);
   op.xdata.erase(compound_keys::before_rmdir);
   TRY(std::optional<LockBeforeFop> lock,
-      take_entry_lock(brick, call, op.xdata, compound_keys::lock_first,
+      take_directory_lock(brick, call, op.xdata, compound_keys::lock_first,
                       brick.inodes().intern(gfid)));
   const bool is_locked = lock && lock->take({});
   Result<Lookup::Reply> reply = brick.fop(call, op);
@@ -46,12 +48,15 @@ inline Result<Lookup::Reply> run_with_rmdir_step(Xlator& brick, Call& call, Look
 
 /// Suspends.
 inline Result<Rmdir::Reply> run_with_rmdir_step(Xlator& brick, Call& call, Rmdir& op) {
+  const KeyName key = op.xdata.contains(compound_keys::then_unlock_inode)
+                          ? compound_keys::then_unlock_inode
+                          : compound_keys::then_unlock;
   TRY(std::optional<LockBeforeFop> lock,
-      take_entry_lock(brick, call, op.xdata, compound_keys::then_unlock, op.loc.inode));
+      take_directory_lock(brick, call, op.xdata, key, op.loc.inode));
   TRY(Rmdir::Reply reply, brick.fop(call, op));
   if (!lock) return reply;
   lock->release();
-  reply.xdata.set_int(compound_keys::then_unlock, 1);
+  reply.xdata.set_int(key, 1);
   return reply;
 }
 

@@ -37,6 +37,30 @@ class AttachedLayoutTest : public TappedVolumeTest,
 INSTANTIATE_TEST_SUITE_P(Layouts, AttachedLayoutTest,
                          testing::Values("1", "3", "replica3", "arbiter", "4x3", "4+2"));
 
+class NewDirectoriesTest : public TappedVolumeTest {};
+
+TEST_F(NewDirectoriesTest, OnlyAFewGetDelegationsWhileTheyStayEmpty) {
+  run("1", [&] {
+    App holder = mount("holder");
+    holder.list(holder.root());
+    // Returns how many of 20 new directories have a delegation.
+    const auto make_series = [&](const std::string& prefix) {
+      std::vector<InodePtr> made;
+      for (int i = 0; i < 20; ++i) {
+        const Loc name = Loc::of(holder.root(), prefix + std::to_string(i));
+        made.push_back(holder.inode(holder.send(Mkdir{.loc = name, .mode = 0755}).stat));
+      }
+      return std::ranges::count_if(made, [&](const InodePtr& directory) {
+        const auto look = [&] { EXPECT_FALSE(holder.attempt(Lookup{.loc = Loc::of(directory, "x")})); };
+        return requests_of(holder, look).total() == 0;
+      });
+    };
+    EXPECT_EQ(make_series("a"), 8);
+    holder.send(Mknod{.loc = holder.name("a19/file"), .mode = S_IFREG | 0644});
+    EXPECT_EQ(make_series("b"), 16);
+  });
+}
+
 TEST_P(AttachedLayoutTest, OneRequestToEachBrickCachesADirectoryAndItsAttributes) {
   const bool has_arbiter = std::string(GetParam()) == "arbiter";
   volume.arbiter = has_arbiter ? 1 : 0;
