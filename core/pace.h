@@ -17,9 +17,11 @@ class Pace {
     ++asking_;
     this_fiber::yield();
     const bool is_alone = asking_-- == 1;
-    if (usual_ < (is_alone ? alone_max : crowd_max)) return true;
-    if (usual_ < busy_max && Lane::current().is_short_of_processors()) return true;
-    return ++in_pool_ % try_again_after == 0;
+    return (is_alone && usual_ < alone_max) || is_quick() || ++in_pool_ % try_again_after == 0;
+  }
+  /// Whether the work runs on the lane's thread even if other fibers wait with such work.
+  bool is_quick() const {
+    return usual_ < crowd_max || (usual_ < busy_max && Lane::current().is_short_of_processors());
   }
   /// Records how long the work took on the lane's thread.
   void took(Nanos time) {
@@ -47,17 +49,19 @@ class Pace {
 };
 
 /// Runs `fn`, which waits for a disk: as offload_brief while the disk is quick, as offload while it
-/// is not. Same rules as offload. Suspends.
+/// is not. `fn` waits for the disk `accesses` times. Same rules as offload. Suspends.
 template <class F>
-auto offload_paced(Pace& pace, F&& fn, Priority priority = Priority::normal) {
+auto offload_paced(Pace& pace, F&& fn, Priority priority = Priority::normal,
+                   std::size_t accesses = 1) {
   if (!pace.is_brief()) return offload(fn, priority);
   const Lane& lane = Lane::current();
   struct Timer {
     Pace& pace;
     const Lane& lane;
     const Nanos began;
-    ~Timer() { pace.took(lane.now() - began); }
-  } const timer{pace, lane, lane.now()};
+    const Nanos::rep accesses;
+    ~Timer() { pace.took((lane.now() - began) / accesses); }
+  } const timer{pace, lane, lane.now(), static_cast<Nanos::rep>(accesses)};
   return offload_brief(fn);
 }
 

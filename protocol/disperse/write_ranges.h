@@ -1,5 +1,5 @@
-// Group commit of cluster/disperse: one atomic WRITE that changes several ranges of a fragment.
-// See docs/internals/erasure-coding.md.
+// Group commit: one WRITE that changes several ranges of a fragment or a replica.
+// See docs/internals/erasure-coding.md and docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

@@ -87,12 +87,16 @@ ASHLAR_KEY(disperse_keys, left_behind, "ashlar.left-behind", number, request, wr
 /// big-endian number. It differs between bricks, and listings leave it out.
 ASHLAR_KEY(disperse_keys, left_behind_xattr, "trusted.ec.left-behind", bytes, stored, neutral)
 
-// Group commit: one atomic write with several ranges (protocol/disperse/write_ranges.h).
+// Group commit: one write with several ranges (protocol/disperse/write_ranges.h).
 
 /// In the reply to disperse_keys::atomic_writes, with the value 1: the brick accepts `list`.
 ASHLAR_KEY(write_ranges, supported, "ashlar.has-write-ranges", flag, reply, neutral)
-/// In an atomic write: the encoded ranges. The payload has their bytes one after another, and the
-/// offset of the request is that of the first range.
+/// In the reply to a write with keys::write_is_append, with the value 1: the brick also accepts
+/// `list` in a write that is not atomic, and the disk is fast enough to get the ranges one by one.
+ASHLAR_KEY(write_ranges, invited, "ashlar.invites-write-ranges", flag, reply, neutral)
+/// In a write: the encoded ranges. The payload has their bytes one after another, and the offset of
+/// the request is that of the first range. Unless the write is atomic, the ranges must lie within
+/// the file, and a short count tells how far the brick has come.
 ASHLAR_KEY(write_ranges, list, "ashlar.write-ranges", bytes, request, writes)
 /// In the error of an atomic write, with the value 1: the brick has written some of the data and
 /// could not restore the old bytes, so the fragment does not match its version.

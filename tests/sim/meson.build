@@ -20,7 +20,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   '../../xlators/cluster/distribute/layout/name_rules.cc',
   'outages/inspection.cc', 'outages/outage_history.cc', 'outages/promised_tree.cc', 'outages/rack.cc',
   'outages/tree_user.cc',
-  'busy_names.cc', 'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
+  'busy_names.cc', 'shared_file.cc', 'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
   cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,

@@ -20,6 +20,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/quota_audit.h"
 #include "tests/sim/racers.h"
+#include "tests/sim/shared_file.h"
 #include "tests/sim/volume_checker.h"
 #include "tests/sim/worker.h"
 
@@ -50,6 +51,7 @@ class ModelHistory {
     if (shape_.grows) lister_.prepare();
     if (shape_.has_slow_member || shape_.has_crowds || shape_.has_read_only_sessions)
       use_busy_names(cluster_);
+    if (shape_.has_shared_file) write_to_shared_file(cluster_);
     if (shape_.has_delays) work_with_delays();
     if (shape_.has_disk_faults() && shape_.has_redundancy() && !shape_.grows && draw(4) == 0)
       old_files_ = lose_changes_of_old_files(cluster_);

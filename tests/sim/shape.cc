@@ -118,6 +118,8 @@ constexpr std::array features = {
             [](const Shape& shape) { return uses_model(shape) && !shape.has_bin; }},
     Feature{"user-xattrs", &Shape::has_user_xattrs, 5,
             [](const Shape& shape) { return !shape.has_write_delegations; }},
+    Feature{"turns", &Shape::has_shared_file, 10,
+            [](const Shape& shape) { return uses_model(shape) && shape.has_redundancy(); }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -61,12 +61,13 @@ struct Shape {
   bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.
-  bool grows = false;       ///< Groups join and leave, and files migrate meanwhile.
-  bool has_shares = false;  ///< Several processes migrate files at once.
-  bool has_links = false;   ///< Files get further names.
-  bool has_clones = false;  ///< Applications copy ranges with copy_file_range.
-  bool has_check = false;   ///< `volume check repair` runs beside the clients, and at the end.
-  bool has_races = false;   ///< Applications use the same names and files at the same time.
+  bool grows = false;            ///< Groups join and leave, and files migrate meanwhile.
+  bool has_shares = false;       ///< Several processes migrate files at once.
+  bool has_links = false;        ///< Files get further names.
+  bool has_clones = false;       ///< Applications copy ranges with copy_file_range.
+  bool has_check = false;        ///< `volume check repair` runs beside the clients, and at the end.
+  bool has_races = false;        ///< Applications use the same names and files at the same time.
+  bool has_shared_file = false;  ///< Both clients keep writing to one file, and take turns.
   /// Deleted files stay open while one brick after another restarts or gets a new disk.
   bool has_deleted_files = false;
   bool is_unprivileged = false;  ///< Applications do not run as root. The root is as /tmp.

@@ -5,7 +5,7 @@
 #include <mutex>
 
 #include "protocol/disperse/write_ranges.h"
-#include "protocol/monitoring/trace.h"
+#include "xlators/cluster/common/shared_request.h"
 
 namespace ashlar::disperse {
 namespace {
@@ -13,21 +13,8 @@ namespace {
 /// The most that a group writes to each fragment. A brick keeps as much in its change record.
 constexpr std::uint64_t group_fragment_bytes_max = 1 << 20;
 
-/// Anonymous descriptors have no state on the bricks. Sharding makes a new one for each write.
-bool is_same_descriptor(const Fd& a, const Fd& b) {
-  return &a == &b || (a.is_anonymous() && b.is_anonymous() && a.flags() == b.flags());
-}
-
-/// The bricks check a request against the permissions, locks and limits of one caller. The pid only
-/// identifies internal callers there, so the threads of a process may share a request.
-bool is_same_caller(const Call& a, const Call& b) {
-  return a.uid == b.uid && a.gid == b.gid && a.groups == b.groups && a.lk_owner == b.lk_owner &&
-         std::min(a.pid, 0) == std::min(b.pid, 0) && a.time_flags == b.time_flags &&
-         a.priority == b.priority && a.locks_since == b.locks_since;
-}
-
 bool may_share_request(const QueuedWrite& a, const QueuedWrite& b) {
-  return is_same_descriptor(*a.fd, *b.fd) && is_same_caller(a.call, b.call) &&
+  return cluster::is_same_descriptor(*a.fd, *b.fd) && cluster::is_same_caller(a.call, b.call) &&
          a.extras.flags == b.extras.flags && a.extras.caller_keys == b.extras.caller_keys &&
          a.is_synchronous == b.is_synchronous;
 }
@@ -92,9 +79,7 @@ Result<PrePostReply> GroupCommit::send(HeldLock& held, const Writes& writes) {
     parts.push_back(&write->stripes);
     size = std::max<std::uint64_t>(size, write->offset + write->data.size());
     extras.asks_for_room |= write->extras.asks_for_room;
-    call.time = std::max(call.time, write->call.time);
-    call.deadline = std::max(call.deadline, write->call.deadline);
-    if (trace::is_sampled(write->call.id)) call.id = write->call.id;
+    cluster::include_call(call, write->call);
   }
   std::ranges::sort(parts, {}, [](const auto* part) { return part->in_fragment.offset; });
   TRY(PrePostReply reply, io_.send(call, held, first.fd, parts, size, extras));

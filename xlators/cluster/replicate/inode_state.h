@@ -10,6 +10,13 @@
 
 namespace ashlar::replicate {
 
+/// What the replies to a file's last write have shown, for WriteGroups.
+struct Overwrites {
+  std::uint32_t generation = 0;  ///< The group's generation before that write.
+  ChildSet inviting;             ///< The children that have sent write_ranges::invited.
+  std::uint64_t file_bytes = 0;  ///< A hint only: the bricks reject a group that extends the file.
+};
+
 /// The locks for the changes of one type to one inode.
 struct LockState : EagerLockEntry<HeldLock> {
   LocalOrder order;
@@ -19,6 +26,7 @@ struct LockState : EagerLockEntry<HeldLock> {
   Nanos backoff{0};          ///< The length of the last such pause.
   Nanos flushed_at{0};       ///< When a program last closed the file while its data was locked.
   bool is_reopened = false;  ///< The last open for writing came soon after that.
+  Overwrites overwrites;
 };
 
 /// The children with a good replica, according to the changelogs. For a directory, `data` refers to

@@ -7,7 +7,7 @@ replicate_sources = files(
   'heal/split_brain.cc', 'heal/unreadable.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/new_entry.cc',
   'transaction/relay_gauge.cc', 'transaction/relay_planner.cc', 'transaction/write_sender.cc',
-  'heal/events.cc',
+  'transaction/write_groups.cc', 'heal/events.cc',
   'transaction/copy_range.cc', 'transaction/transaction_base.cc',
   'recheck.cc', 'lead_hold.cc',
   'heal/settle.cc', 'heal/name_recovery.cc',

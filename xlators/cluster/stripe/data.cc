@@ -283,6 +283,8 @@ Result<Write::Reply> Stripe::append(const Call& caller, const Write& op, FileSta
 ///       has POSIX locks
 Result<Write::Reply> Stripe::fop(Call& call, Write& op) {
   if (!op.fd) return raise(Errno::badf);
+  // A replicate above would otherwise learn from the bricks that it may send lists of ranges.
+  op.xdata.erase(keys::write_is_append);
   TRY(FileState* const state, state_of(call, op.fd->inode()));
   if (!state) return group_.wind(0, call, op);
   if (op.fd->flags() & O_APPEND) return append(call, op, *state);

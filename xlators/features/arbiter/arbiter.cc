@@ -54,7 +54,10 @@ class Arbiter final : public EveryFopXlator<Arbiter> {
     Write::Reply reply{
         .written = static_cast<std::uint32_t>(op.data.size()), .prestat = stat, .poststat = stat};
     // Replicate need not flush what was appended: there is nothing here that could be lost.
-    if (op.xdata.contains(keys::write_is_append)) reply.xdata.set_uint(keys::write_is_append, 1);
+    if (op.xdata.contains(keys::write_is_append)) {
+      reply.xdata.set_uint(keys::write_is_append, 1);
+      reply.xdata.set_int(write_ranges::invited, 1);
+    }
     const std::uint64_t fds = op.fd->inode()->open_fds();
     for (const KeyName& count : {keys::open_fd_count, keys::open_active_fd_count})
       if (op.xdata.contains(count)) reply.xdata.set_uint(count, fds);

@@ -76,7 +76,7 @@ std::optional<std::uint64_t> offset_of_overwrite(const F& op) {
   if (!range) return std::nullopt;
   if constexpr (std::same_as<F, Write>) {
     if (append_keys::is_append(op) || is_logged(op)) return std::nullopt;
-    if (write_ranges::has_list(op)) return 0;
+    if (write_ranges::has_list(op) && VersionedWrite::of(op.xdata)) return 0;
   }
   const bool frees_all_blocks = AnyOf<F, Open, Truncate, Ftruncate> && range->begin == 0;
   return frees_all_blocks ? std::nullopt : std::optional(range->begin);

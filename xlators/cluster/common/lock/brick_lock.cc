@@ -135,6 +135,7 @@ BrickLock BrickLock::of_healers(ChildGroup& group, InodePtr inode, Extent extent
 
 LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
   const std::vector<std::string> parts = parts_of(lock.extent);
+  const Nanos began = group.lane().now();
   const auto answers = group.ask_all<Inodelk>(targets, [&](std::size_t child) {
     Result<XdataReply> reply = XdataReply{};
     for (std::size_t i = 0; i < parts.size() && reply; ++i) {
@@ -143,6 +144,7 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
     }
     return reply;
   });
+  lock.round_trip = group.lane().now() - began;
   LockOutcome outcome{.granted = succeeded(answers),
                       .refused = failed_with(answers, Errno::again),
                       .lacking = without_object(answers),

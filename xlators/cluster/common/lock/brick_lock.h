@@ -23,6 +23,8 @@ struct BrickLock {
   /// Nothing else uses the bricks' descriptors behind `fd`, so the unlock may close them.
   bool is_last_fd_user = false;
   SessionsInUse sessions_in_use = {};
+  /// How long the last try_lock() took; 0 for a lock that came with another request.
+  Nanos round_trip{0};
 
   static BrickLock make(ChildGroup& group, InodePtr inode, Extent extent, const Call& caller);
   /// A lock in the self-heal domain, which excludes only other healers.

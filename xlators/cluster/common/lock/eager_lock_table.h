@@ -8,11 +8,15 @@
 #include <chrono>
 #include <list>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "core/invariant.h"
+#include "core/reached.h"
 #include "core/sync.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 #include "xlators/cluster/common/lock/known_names.h"
+#include "xlators/cluster/common/lock/lock_turn.h"
 
 namespace ashlar::cluster {
 
@@ -26,6 +30,8 @@ class SharedLock {
   const InodePtr& inode() const { return lock_.inode; }
   /// ChildGroup::generation() at the time when the lock was requested.
   std::uint32_t generation() const { return generation_; }
+  /// See BrickLock::round_trip.
+  Nanos round_trip() const { return lock_.round_trip; }
   /// Keeps the first real fd, through which the file can be reached after its last name is gone.
   void remember_fd(const FdPtr& fd) {
     if (!lock_.fd && fd && !fd->is_anonymous()) lock_.fd = fd;
@@ -63,6 +69,8 @@ class SharedLock {
   bool is_ready = false;  ///< The bricks have granted the lock.
   bool is_closing = false;
   bool is_awaited = false;  ///< A fop or another client waits, so the unlock must not be deferred.
+  bool is_contended = false;      ///< Another client waits.
+  std::optional<LockTurn> turn;   ///< Set if the lock has stayed open all the same.
   bool is_from_creation = false;  ///< The bricks granted it before the object existed.
   KnownNames known_names;         ///< Used if a whole directory is locked.
   Nanos last_use{0};
@@ -85,6 +93,7 @@ template <class Lock>
 struct EagerLockEntry {
   std::shared_ptr<Lock> held;  ///< In any state before "released"; otherwise null.
   Condition changed;           ///< Signaled when `held` becomes ready or null.
+  TurnHistory turns;
 };
 
 /// The eager locks that a client holds on one group of bricks. Each lock has a fiber that releases
@@ -120,6 +129,9 @@ class EagerLockTable {
   virtual Nanos expiry(const Lock& lock) const = 0;
   /// A further condition for giving an open lock to another fop.
   virtual bool may_reuse(const Lock&) const { return true; }
+  /// Whether the lock may stay open for a turn while another client waits. Is asked again whenever
+  /// a fop leaves the lock.
+  virtual bool may_have_turn(const Lock& lock) const = 0;
   /// Called after the unlock, before the waiting fops run. Must not suspend.
   virtual void on_released(Lock&) {}
 
@@ -182,11 +194,27 @@ class EagerLockTable {
     if (directory.gfid() == newest_directory_) empty_directories_ = 0;
   }
 
+  /// Called when another client waits for the entry's lock. Closes the lock at once, or at the end
+  /// of a turn. Does not suspend.
+  void hand_over(Entry& entry) {
+    if (!entry.held || std::exchange(entry.held->is_contended, true)) return;
+    entry.held->is_awaited = true;
+    if (entry.held->is_ready) begin_turn_or_close(entry, 1);
+  }
+
+  /// Begins one fop's use of a lock that is ready.
+  static void add_user(Lock& lock) {
+    ++lock.users;
+    if (!lock.turn) return;
+    invariant(lock.turn->uses < LockTurn::uses_max, "a turn admits a limited number of fops");
+    if (++lock.turn->uses == 2) reached("a contended lock serves several fops");
+    if (lock.turn->uses == LockTurn::uses_max) lock.close();
+  }
   /// Ends one fop's use of a lock, and closes the lock if `closes` is set. Does not suspend.
   void remove_user(Lock& lock, bool closes) {
     --lock.users;
     lock.last_use = children_.lane().now();
-    if (closes) lock.is_closing = true;
+    if (closes || (lock.turn && !may_have_turn(lock))) lock.is_closing = true;
     lock.changed.notify_all();
   }
   /// Releases a lock that is not in the table on a new fiber, and then calls `then` there.
@@ -209,16 +237,39 @@ class EagerLockTable {
     lock->is_ready = true;
     entry.held = lock;
     kept_.push_back(lock);
+    if (lock->is_contended) begin_turn_or_close(entry, 0);
+  }
+
+  /// A holder that pauses for longer than a hand-over takes gains nothing from keeping the lock.
+  void begin_turn_or_close(Entry& entry, std::size_t earlier_uses) {
+    Lock& lock = *entry.held;
+    const Nanos now = children_.lane().now();
+    const Nanos hand_over_time = lock.round_trip() * static_cast<Nanos::rep>(children_.size() + 2);
+    const bool is_in_use = lock.users > 0 || now < lock.last_use + hand_over_time;
+    if (lock.is_closing || !is_in_use || !may_have_turn(lock) || !entry.turns.allow_turn())
+      return lock.close();
+    lock.turn = {
+        .ends_at = now + LockTurn::time_max, .idle_max = hand_over_time, .uses = earlier_uses};
+    lock.changed.notify_all();
+  }
+
+  /// When the lock is closed, unless it is used or closed before.
+  Nanos closing_time(const Lock& lock) const {
+    const Nanos in_any_case = lock.turn ? lock.turn->ends_at : never;
+    if (lock.users > 0) return in_any_case;
+    const Nanos after_pause = lock.turn ? lock.last_use + lock.turn->idle_max : never;
+    return std::min({in_any_case, after_pause, expiry(lock), lock.closes_at});
   }
 
   /// The body of a lock's fiber.
   void release_when_due(Entry& entry, const LockPtr& lock) {
     while (!lock->is_closing) {
-      const Nanos deadline = lock->users == 0 ? std::min(expiry(*lock), lock->closes_at) : never;
+      const Nanos deadline = closing_time(*lock);
       if (children_.lane().now() >= deadline) break;
       if (lock->changed.wait(deadline) == Wake::canceled) break;
     }
     lock->is_closing = true;
+    if (lock->turn) entry.turns.record(*lock->turn);
     Shield shield;
     lock->changed.wait_until([&] { return lock->users == 0; });
     lock->end();

@@ -59,7 +59,7 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
     keep(state, held);
   }
   // A new lock is used once even if it is already contended. Otherwise no client would progress.
-  ++held->users;
+  add_user(*held);
   if (writes)
     if (Result<Void> ready = held->prepare_writes(); !ready) {
       release(held);
@@ -135,6 +135,13 @@ bool EagerLocks::may_reuse(const HeldLock& held) const {
   return !held.is_for_reading() || group_.lane().now() < held.granted_at() + reader_age_max;
 }
 
+/// Heal locks an object anew for each piece that it repairs, and must not wait for a turn each
+/// time. A reader gives up an exclusive lock at once, so that other readers can share the next one.
+bool EagerLocks::may_have_turn(const HeldLock& held) const {
+  if (held.members() != held.locked() || !held.unreadable().empty()) return false;
+  return held.is_shared() || !held.is_for_reading();
+}
+
 void EagerLocks::on_released(HeldLock& held) {
   if (held.has_lost_members()) good_bricks_.forget(*held.inode());
 }
@@ -152,10 +159,9 @@ HeldLockPtr EagerLocks::present(Inode& inode) const {
 void EagerLocks::on_contention(const Gfid& gfid) {
   const InodePtr inode = group_.inodes().find(gfid);
   if (!inode) return;
-  if (const HeldLockPtr held = present(*inode)) held->is_awaited = true;
   InodeState& state = good_bricks_.state(*inode);
   state.is_wanted = state.is_contended = true;
-  close(*inode);
+  hand_over(state);
 }
 
 void EagerLocks::close(Inode& inode) {

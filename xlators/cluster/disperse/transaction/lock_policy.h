@@ -37,7 +37,7 @@ class Turn {
 
 /// Gives fops the lock of an inode. The lock is kept until it has been idle for eager-lock-timeout,
 /// a brick reports contention, a child connects or disconnects, a change fails, or the file is
-/// closed.
+/// closed. A contended lock that is in use is released only after a turn, see LockTurn.
 class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodBricks& good_bricks, Nursery& nursery)
@@ -87,6 +87,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   Nanos idle_timeout(const Inode& inode) const;
   Nanos expiry(const HeldLock& held) const override;
   bool may_reuse(const HeldLock& held) const override;
+  bool may_have_turn(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;
 
   Group& group_;

@@ -113,6 +113,7 @@ class ChangeCases : public TransactionBase {
     return send_durably(targets, [&](ChildSet rest) { return send_write(op, rest); });
   }
   Answers<Fsync> send(Fsync& op, ChildSet targets) {
+    writes_.await_sent(*refs_.front().held);
     return send_durably(targets, [&](ChildSet rest) { return group_.wind_all(rest, call_, op); });
   }
   Answers<Truncate> send(Truncate& op, ChildSet targets) {
@@ -173,7 +174,7 @@ class ChangeCases : public TransactionBase {
     for (const std::size_t child : ok) {
       const Dict& xdata = (*answers[child])->xdata;
       is_append = is_append && xdata.get_int(keys::write_is_append).value_or(0) != 0;
-      ends_locks_ = ends_locks_ || xdata.get_int(keys::inodelk_count).value_or(0) > 1;
+      if (xdata.get_int(keys::inodelk_count).value_or(0) > 1) locks_.on_contention(refs_.front());
     }
     if (!is_append && !is_synchronous(op)) refs_.front().held->set_unsynced(op.fd);
   }
@@ -292,7 +293,9 @@ class ChangeCases : public TransactionBase {
     std::optional<EagerLocks::LockRef> ref;
     if (targets == group_.all()) ref = locks_.share_attributes(op.fd->inode());
     if (!ref) compound_keys::take_setattr(op.xdata);
+    const std::uint32_t generation = group_.generation();
     Answers<Write> answers = group_.wind_all(targets, call_, op);
+    writes_.learn(*op.fd->inode(), generation, answers);
     if (!ref) return answers;
     ref->held->record_change();
     if (has_partial_setattr(group_, answers)) ref->held->leave_in_doubt();

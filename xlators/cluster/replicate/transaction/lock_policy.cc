@@ -38,6 +38,13 @@ bool EagerLocks::may_reuse(const HeldLock& held) const {
   return held.type() == ChangeType::data || group_.lane().now() - held.began_at() < delay();
 }
 
+/// Heal locks a file anew for each piece that it copies, and must not wait for a turn each time.
+bool EagerLocks::may_have_turn(const HeldLock& held) const {
+  const bool is_needed = !held.is_for_open() || held.has_changes() || held.users > 0;
+  return held.type() == ChangeType::data && is_needed &&
+         held.good().value_or(group_.all()).contains(held.members());
+}
+
 Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call& caller) {
   const ChangeType type = lockee.extent.type;
   auto& state = lockee.inode->slots().get_or_make<InodeState>(group_.index());
@@ -70,7 +77,7 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
   }
   ref.held = *held;
   invariant(ref.held->is_ready, "a change uses only a lock that the bricks have granted");
-  ++ref.held->users;
+  add_user(*ref.held);
   ref.held->remember_fd(lockee.fd);
   if (type == ChangeType::metadata && lockee.fd) ref.held->expect_unlinked();
   if (type == ChangeType::entry && ref.held->is_eager())
@@ -292,7 +299,7 @@ std::optional<EagerLocks::LockRef> EagerLocks::share_attributes(const InodePtr& 
   LockState& lock_state =
       file->slots().get_or_make<InodeState>(group_.index()).lock_state(ChangeType::metadata);
   if (!lock_state.order.empty()) return {};
-  ++held->users;
+  add_user(*held);
   return LockRef{.held = held,
                  .lock_state = &lock_state,
                  .place = lock_state.order.enter(Extent::whole(ChangeType::metadata)),
@@ -349,9 +356,12 @@ void EagerLocks::on_contention(const Gfid& gfid, ChangeType type) {
   auto* state = inode ? inode->slots().get<InodeState>(group_.index()) : nullptr;
   LockState* lock_state = state ? state->find_lock_state(type) : nullptr;
   if (!lock_state || !lock_state->held) return;
-  lock_state->held->is_awaited = true;
-  lock_state->held->close();
+  hand_over(*lock_state);
   if (type != ChangeType::metadata) back_off(*lock_state, type);
+}
+
+void EagerLocks::on_contention(const LockRef& ref) {
+  if (ref.held->is_eager()) hand_over(*ref.lock_state);
 }
 
 void EagerLocks::close(Inode& inode, ChangeType type) {

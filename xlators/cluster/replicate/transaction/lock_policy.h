@@ -24,6 +24,7 @@ struct Lockee {
 ///
 /// An eager lock is released when a brick reports contention, a child connects or disconnects, a
 /// change fails, the file is closed, or the lock has been idle for the delay (post-op-delay-secs).
+/// A contended data lock that is in use is released only after a turn, see LockTurn.
 /// Entry and metadata locks are released after the delay even if they are in use, because bricks
 /// need not report contention for them. After contention, a directory is not locked eagerly for a
 /// time that doubles with each repetition.
@@ -47,8 +48,10 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   /// cost  0 if the lock is held already, else 1 round trip. Suspends. errors  as HeldLock::begin
   Result<LockRef> acquire(const Lockee& lockee, const Call& caller);
   /// Does not suspend: if the unlock is due, it happens in the background. `ends_now` closes the
-  /// lock, because another client waits or the post-op must not be delayed.
+  /// lock, because the post-op must not be delayed.
   void release(LockRef ref, bool ends_now);
+  /// Called when the reply to a change shows that another client waits for its lock.
+  void on_contention(const LockRef& ref);
 
   /// Adds the lock for the file's first write to `op` and returns it; null if that is not possible
   /// or useful.
@@ -103,6 +106,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   bool is_recent(Nanos time) const;
   bool may_lock_eagerly(const LockState& lock_state, ChangeType type) const;
   bool may_reuse(const HeldLock& held) const override;
+  bool may_have_turn(const HeldLock& held) const override;
   Nanos expiry(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;
   HeldLockPtr request_first(Dict& xdata, ChildSet targets, const Call& caller, ChangeType type);

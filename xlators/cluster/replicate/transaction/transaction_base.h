@@ -130,7 +130,7 @@ class TransactionBase {
   std::vector<EagerLocks::LockRef> refs_;
   std::optional<SetattrWithLock> with_lock_;
   ChildSet behind_;                  ///< The children that were stale at the last assessment.
-  bool ends_locks_ = false;          ///< Another client waits, or the post-op must not be delayed.
+  bool ends_locks_ = false;          ///< The post-op must not be delayed.
   bool lacks_good_replica_ = false;  ///< See forget_outdated_assessments().
   bool is_sent_ = false;  ///< Until the change itself is sent, it cannot have taken effect.
 };

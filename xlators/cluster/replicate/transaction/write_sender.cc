@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
 #include "protocol/keys.h"
 
 namespace ashlar::replicate {
@@ -10,8 +11,10 @@ namespace ashlar::replicate {
 Answers<Write> WriteSender::send(Call& call, const Write& op, ChildSet targets,
                                  const HeldLock& held) {
   const bool is_plain = !op.xdata.contains(stream_keys::stream) && !relays_.applies_to(op);
+  const std::uint32_t generation = group_.generation();
   Answers<Write> answers =
-      is_plain ? group_.wind_all(targets, call, op) : send_and_repeat(call, op, targets, held);
+      is_plain ? send_plain(call, op, targets, held) : send_and_repeat(call, op, targets, held);
+  groups_.learn(*held.inode(), generation, answers);
   // An early sync would need a lock of its own, or would be followed by a second one on some brick.
   const auto is_counted = [&](std::size_t child) {
     return (*answers[child])->xdata.contains(sync_keys::write_count);
@@ -21,6 +24,20 @@ Answers<Write> WriteSender::send(Call& call, const Write& op, ChildSet targets,
   if (!allows_early_sync)
     for (const std::size_t child : succeeded(answers))
       (*answers[child])->xdata.erase(sync_keys::write_count);
+  return answers;
+}
+
+/// Suspends.
+Answers<Write> WriteSender::send_plain(Call& call, const Write& op, ChildSet targets,
+                                       const HeldLock& held) {
+  Answers<Write> answers = groups_.send(call, op, targets, held);
+  const ChildSet unanswered = targets - succeeded(answers) - failed(answers);
+  if (const ChildSet left = unanswered & held.members(); !left.empty()) {
+    reached("replicate: a write of a group is repeated alone");
+    repeat(call, op, left, answers);
+  }
+  for (const std::size_t child : unanswered)
+    if (!answers[child]) answers[child] = group_.raise(Errno::notconn);
   return answers;
 }
 

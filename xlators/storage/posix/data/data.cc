@@ -190,15 +190,36 @@ ssize_t repeat_append(const Brick& brick, const Target& target, const Write& op,
                                                 : target.data().write(std::move(parts), op.offset);
 }
 
+/// Writes one of the ranges of `op`. Returns as DataFile::write.
+ssize_t write_range(const Brick& brick, const Target& target, const Write& op, bool is_direct,
+                    std::uint64_t offset, const Payload& data) {
+  std::vector<iovec> parts;
+  data.append_iovecs(parts);
+  if (!is_direct) return target.data().write(std::move(parts), offset);
+  const IoBuf copy = is_aligned(parts) ? IoBuf() : aligned_copy(data);
+  if (copy.size() > 0) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
+  return write_direct(brick, target, op, std::move(parts), offset);
+}
+
+/// Serves a group of overwrites of cluster/replicate, and stops at the first range that fails.
+/// Returns as DataFile::write.
+ssize_t write_listed_ranges(const Brick& brick, const Target& target, const Write& op,
+                            bool is_direct) {
+  std::size_t done = 0;
+  for (const auto& [offset, size] : write_ranges::of(op)) {
+    const ssize_t put = write_range(brick, target, op, is_direct, offset, op.data.slice(done, size));
+    if (put < 0 && done == 0) return put;
+    if (put > 0) done += static_cast<std::size_t>(put);
+    if (std::cmp_not_equal(put, size)) break;
+  }
+  return static_cast<ssize_t>(done);
+}
+
 /// Serves an atomic write of cluster/disperse. The caller holds the object's update lock.
 Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
                             const VersionedWrite& wanted, bool is_direct, Dict& reply) {
   const auto write = [&](std::uint64_t offset, const Payload& data) {
-    const Payload source = is_direct ? Payload(aligned_copy(data)) : data;
-    std::vector<iovec> parts;
-    source.append_iovecs(parts);
-    return is_direct ? write_direct(brick, target, op, std::move(parts), offset)
-                     : target.data().write(std::move(parts), offset);
+    return write_range(brick, target, op, is_direct, offset, data);
   };
   std::atomic<std::uint32_t>& sequence = target.object().versioned_writes;
   ++sequence;
@@ -215,13 +236,13 @@ Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
 
 /// The end of the last range that the write changes.
 /// errors  inval: it has a list of ranges that the brick cannot apply
-Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op, bool is_versioned) {
+Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op) {
   if (!write_ranges::has_list(op)) return op.offset + op.data.size();
   const std::vector<write_ranges::Range> ranges = write_ranges::of(op);
-  if (ranges.empty() || !is_versioned || (op.fd->flags() & O_APPEND) != 0)
+  if (ranges.empty() || (op.fd->flags() & O_APPEND) != 0)
     return brick.fail(Errno::inval,
                       "ashlar.write-ranges must list the payload's ranges in ascending order, and "
-                      "needs an atomic write to a descriptor without O_APPEND");
+                      "needs a descriptor without O_APPEND");
   return ranges.back().end();
 }
 
@@ -265,7 +286,8 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   const bool lacks_space = !check_space(call, op.xdata);
   const bool wants_append = op.xdata.contains(keys::write_is_append);
   const std::optional<VersionedWrite> counted = VersionedWrite::of(op.xdata);
-  TRY(const std::uint64_t end, end_of_write(*brick_, op, counted.has_value()));
+  TRY(const std::uint64_t end, end_of_write(*brick_, op));
+  const bool is_group = !counted && write_ranges::has_list(op);
   const std::int32_t open_flags = target.open_flags();
   const bool is_direct = (open_flags & O_DIRECT) != 0 || settings.options.o_direct;
   // Direct writes wait for the disk, so they must not take turns merely to tell whether they
@@ -274,7 +296,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       (wants_append && !is_direct) || counted || op.xdata.contains(keys::write_update_atomic);
   std::vector<iovec> parts;
   op.data.append_iovecs(parts);
-  const bool needs_copy = is_direct && !counted && !is_aligned(parts);
+  const bool needs_copy = is_direct && !counted && !is_group && !is_aligned(parts);
   const IoBuf copy = needs_copy ? aligned_copy(op.data) : IoBuf();
   if (needs_copy) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
   Write::Reply reply;
@@ -290,9 +312,12 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
     reply.prestat = target.iatt();
     if (op.offset > reply.prestat.size && op.xdata.contains(stream_keys::follows))
       return fail(stream_keys::refused, name());
+    if (is_group && end > reply.prestat.size)
+      return fail(Errno::range, name(), "a group of writes must not extend the file");
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
     const auto put_data = [&] {
+      if (is_group) return write_listed_ranges(*brick_, target, op, is_direct);
       if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
         return repeat_append(*brick_, target, op, std::move(parts));
       if (is_direct) return write_direct(*brick_, target, op, std::move(parts), op.offset);
@@ -320,10 +345,14 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   if (op.data.size() > brief_bytes_max)
     TRY_VOID(offload(write, call.priority));
   else if (is_direct)
-    TRY_VOID(offload_paced(direct_write_pace_, write, call.priority));
+    TRY_VOID(offload_paced(direct_write_pace_, write, call.priority,
+                           is_group ? write_ranges::count(op) : 1));
   else
     TRY_VOID(offload_brief(write));
   add_fd_counts(op.xdata, op.fd->inode().get(), reply.xdata);
+  // A slower disk needs many requests at a time, which separate writes in the pool give it.
+  if (wants_append && (!is_direct || direct_write_pace_.is_quick()))
+    reply.xdata.set_int(write_ranges::invited, 1);
   if (op.xdata.contains(stream_keys::stream)) reply.xdata.set_int(stream_keys::stream, 1);
   return reply;
 }

@@ -87,7 +87,7 @@ TEST_F(RoundTripsTest, OnReplica3) {
 }
 
 TEST_F(RoundTripsTest, OnTwoReplicaSets) {
-  REQUIRE_BRICKS(simulate(2, with_new_files({.bricks = 6, .subvolumes = 2}), [](SimGroup& group) {
+  REQUIRE_BRICKS(simulate(4, with_new_files({.bricks = 6, .subvolumes = 2}), [](SimGroup& group) {
     expect_costs(group, {.mkdir = 4,
                          .extract_files = 31,
                          .chmod_files = 10,

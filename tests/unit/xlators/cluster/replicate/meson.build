@@ -16,7 +16,7 @@ test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test
   '../../../../../xlators/cluster/replicate/transaction/relay_gauge.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('round-trips', executable('round_trips_test', '../common/round_trips_test.cc', '../common/compound_steps_test.cc',
-  '../common/failed_change_test.cc',
+  '../common/failed_change_test.cc', '../common/lock_turns_test.cc', 'write_groups_test.cc',
   '../common/anonymous_inodes_test.cc', '../common/heal_order_test.cc', '../common/hedged_reads_test.cc', link_with: cluster_common_lib,
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('redundant-sets', executable('redundant_sets_test', '../common/atomic_put_test.cc', '../common/copy_range_test.cc',

@@ -299,11 +299,43 @@ TEST_F(GroupedWriteTest, RejectsAListThatDoesNotMatchTheRequest) {
       op.xdata.set_bytes(write_ranges::list, write_ranges::encode(list));
       EXPECT_EQ(error_of(op), Errno::inval);
     }
-    Write plain = valid, append = valid;
-    plain.xdata.erase(disperse_keys::write_step);
-    EXPECT_EQ(error_of(plain), Errno::inval);
+    Write append = valid;
     append.fd = must(Open{.loc = Loc::of(fd->inode()), .flags = O_RDWR | O_APPEND}).fd;
     EXPECT_EQ(error_of(append), Errno::inval);
+    EXPECT_TRUE(is_old("f"));
+  });
+}
+
+Write replica_request(const FdPtr& fd, const WriteParts& wanted) {
+  Write op = grouped_write(fd, wanted);
+  op.xdata.erase(disperse_keys::write_step);
+  return op;
+}
+
+TEST_F(GroupedWriteTest, AGroupOnAReplicaReportsHowFarItHasCome) {
+  serve([&] {
+    const WriteParts all = {{0, "ab"}, {10, "cde"}, {old_length - 1, "f"}};
+    WriteParts done;
+    std::uint32_t bytes = 0;
+    for (const auto& part : all) {
+      done.insert(part);
+      bytes += static_cast<std::uint32_t>(part.second.size());
+      const std::string name = std::to_string(bytes);
+      const FdPtr fd = make_fragment(name);
+      const int failing = static_cast<int>(done.size()) + 1;
+      changes.spares_xattrs = true;
+      changes.fail(failing, failing, ENOSPC);
+      EXPECT_EQ(must(replica_request(fd, all)).written, bytes);
+      changes.reset();
+      EXPECT_EQ(on_disk(name), with_parts(old_content, done));
+    }
+  });
+}
+
+TEST_F(GroupedWriteTest, AGroupOnAReplicaDoesNotExtendTheFile) {
+  serve([&] {
+    const FdPtr fd = make_fragment("f");
+    EXPECT_EQ(error_of(replica_request(fd, {{0, "ab"}, {old_length - 1, "cd"}})), Errno::range);
     EXPECT_TRUE(is_old("f"));
   });
 }
