@@ -14,8 +14,8 @@ namespace ashlar::server {
 /// Removes the key from `xdata`, and returns the lock on the directory that it describes, if any.
 /// errors  inval: the value is not the kind of lock that the key is for
 inline Result<std::optional<LockBeforeFop>> take_directory_lock(Xlator& brick, const Call& call,
-                                                            Dict& xdata, KeyName key,
-                                                            const InodePtr& directory) {
+                                                                Dict& xdata, KeyName key,
+                                                                const InodePtr& directory) {
   using compound_keys::FirstLock;
   if (!xdata.contains(key)) return std::nullopt;
   const auto wanted = FirstLock::decode(xdata.get_bytes(key).value_or(std::string_view()));
@@ -35,7 +35,7 @@ inline Result<Lookup::Reply> run_with_rmdir_step(Xlator& brick, Call& call, Look
   op.xdata.erase(compound_keys::before_rmdir);
   TRY(std::optional<LockBeforeFop> lock,
       take_directory_lock(brick, call, op.xdata, compound_keys::lock_first,
-                      brick.inodes().intern(gfid)));
+                          brick.inodes().intern(gfid)));
   const bool is_locked = lock && lock->take({});
   Result<Lookup::Reply> reply = brick.fop(call, op);
   if (reply) reply->xdata.set_int(compound_keys::before_rmdir, 1);

@@ -19,7 +19,10 @@ constexpr std::size_t group_bytes_max = 256 << 10, write_bytes_max = 64 << 10;
 constexpr std::size_t group_writes_max = 32;
 
 Overwrites& overwrites_of(const Group& group, Inode& file) {
-  return file.slots().get_or_make<InodeState>(group.index()).lock_state(ChangeType::data).overwrites;
+  return file.slots()
+      .get_or_make<InodeState>(group.index())
+      .lock_state(ChangeType::data)
+      .overwrites;
 }
 
 /// Whether the key means the same for a group as for each of its writes.

@@ -207,7 +207,8 @@ ssize_t write_listed_ranges(const Brick& brick, const Target& target, const Writ
                             bool is_direct) {
   std::size_t done = 0;
   for (const auto& [offset, size] : write_ranges::of(op)) {
-    const ssize_t put = write_range(brick, target, op, is_direct, offset, op.data.slice(done, size));
+    const ssize_t put =
+        write_range(brick, target, op, is_direct, offset, op.data.slice(done, size));
     if (put < 0 && done == 0) return put;
     if (put > 0) done += static_cast<std::size_t>(put);
     if (std::cmp_not_equal(put, size)) break;

@@ -95,7 +95,8 @@ TEST_P(LockTurnsTest, ATurnOfSlowWritesEndsOnTime) {
     const std::vector<std::size_t> series = two.series();
     ASSERT_FALSE(series.empty());
     EXPECT_GE(std::ranges::max(series), 5U);
-    EXPECT_LE(std::ranges::max(series), static_cast<std::size_t>(LockTurn::time_max / write_time + 2));
+    EXPECT_LE(std::ranges::max(series),
+              static_cast<std::size_t>(LockTurn::time_max / write_time + 2));
   }));
 }
 

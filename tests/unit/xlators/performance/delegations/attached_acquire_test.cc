@@ -51,7 +51,9 @@ TEST_F(NewDirectoriesTest, OnlyAFewGetDelegationsWhileTheyStayEmpty) {
         made.push_back(holder.inode(holder.send(Mkdir{.loc = name, .mode = 0755}).stat));
       }
       return std::ranges::count_if(made, [&](const InodePtr& directory) {
-        const auto look = [&] { EXPECT_FALSE(holder.attempt(Lookup{.loc = Loc::of(directory, "x")})); };
+        const auto look = [&] {
+          EXPECT_FALSE(holder.attempt(Lookup{.loc = Loc::of(directory, "x")}));
+        };
         return requests_of(holder, look).total() == 0;
       });
     };
