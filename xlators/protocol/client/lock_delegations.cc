@@ -27,12 +27,13 @@ std::size_t count_locks(const std::vector<RemoteFdPtr>& fds) {
   return count;
 }
 
-/// Whether the request is valid, and asks for nothing that only the brick can do.
+/// Whether the request is valid, and asks for nothing that only the brick can do. A set repeats the
+/// outcomes of changes of names until a request that always reaches the brick has carried them.
 bool is_ordinary_lock(const Lk& op) {
   const Flock& range = op.flock;
   const auto is_known = [](const Dict::Entry& entry) {
     return entry.first == lock_keys::shortcuts || entry.first == lock_keys::keep ||
-           entry.first == lock_keys::rollback;
+           entry.first == lock_keys::rollback || entry.first == name_votes::decided_key;
   };
   return (op.cmd == LockCmd::getlk || op.cmd == LockCmd::setlk || op.cmd == LockCmd::setlkw) &&
          range.type <= Flock::unlock && range.start >= 0 && range.len >= 0 &&

@@ -61,6 +61,17 @@ TEST_P(LockDelegationTest, LocksOfSeveralProcessesCostNothingAndExcludeEachOther
   });
 }
 
+/// SQLite removes its journal just before it unlocks the database.
+TEST_P(LockDelegationTest, TheDelegationOutlastsAChangeOfNames) {
+  run_clients([&](App& a, App&) {
+    Locker one(a, 1);
+    a.create(a.name("journal"), "x");
+    get_delegation(one);
+    a.send(Unlink{.loc = a.name("journal")});
+    EXPECT_EQ(cycle(one), 0);
+  });
+}
+
 TEST_P(LockDelegationTest, ALocalWaiterGetsTheLockWhenItIsReleased) {
   run_clients([&](App& a, App&) {
     Locker one(a, 1), other(a, 2);
