@@ -190,6 +190,14 @@ ASHLAR_KEY(trash, file_key, "ashlar.trash-file", iatt, request, neutral)
 /// for the first block of a larger file.
 ASHLAR_KEY(trash, stale_key, "ashlar.trash-stale", flag, request, neutral)
 
+/// In an UNLINK: the file is a piece of a striped file, so the client asks what has become of it.
+ASHLAR_KEY(trash, report_key, "ashlar.trash-report", flag, request, neutral)
+/// In the reply: the directory and the name under which the trash keeps the piece.
+ASHLAR_KEY(trash, directory_key, "ashlar.trash-directory", gfid, reply, neutral)
+ASHLAR_KEY(trash, name_key, "ashlar.trash-name", text, reply, neutral)
+/// In the reply: the trash is on, but has not kept the data of the piece.
+ASHLAR_KEY(trash, not_kept_key, "ashlar.trash-not-kept", flag, reply, neutral)
+
 /// In name_votes::hello_ipc: the client asks for records of names although the trash is on. In the
 /// reply: a rollback on this brick also undoes a move to the trash.
 ASHLAR_KEY(trash, records_key, "ashlar.names.with-trash", flag, both, neutral)

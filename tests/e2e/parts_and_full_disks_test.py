@@ -66,6 +66,25 @@ def test_the_trash_keeps_no_part_of_a_truncated_file(box):
         assert not list((mount / ".trashcan").glob("file*")), form
 
 
+def test_the_trash_keeps_a_striped_file_whole_or_not_at_all(box):
+    """The limit on the size applies to each piece, and the pieces of these files lie on both sides of it."""
+    node = box.node()
+    options = (("features.trash", "on"), ("features.trash-max-filesize", "1MB"))
+    for form in ("stripe", "striped-replica"):
+        words, bricks = FORMS[form]
+        volume = Volume.create(node, form, form=words, bricks=bricks, options=options)
+        mount = node.mount(node, form)
+        files = {f"file{kib}": os.urandom(kib << 10) for kib in (100, 1000, 1100, 1200, 2100, 2200, 4000)}
+        for name, data in files.items():
+            (mount / name).write_bytes(data)
+            (mount / name).unlink()
+        kept = list((node.mount(node, form) / ".trashcan").glob("file*"))
+        assert 2 <= len(kept) < len(files), (form, kept)
+        assert [path.name for path in kept if path.read_bytes() != files[path.name.split("_")[0]]] == [], form
+        for brick in volume.bricks:
+            assert len(list((brick / ".trashcan").glob("file*"))) == len(kept), brick
+
+
 def test_a_brick_accepts_files_as_soon_as_space_beyond_its_reserve_is_free(box):
     store = box.new_store(size_mib=400, kind="xfs")
     volume = Volume.create(box.node(), store=store)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/reached.h"
 #include "protocol/brick/salvage_requests.h"
 #include "xlators/cluster/stripe/stripe.h"
 
@@ -338,12 +339,41 @@ Dict like_first_piece(const Call& call, const Dict& request) {
 
 /// cost  4 round trips; 5 for a file of more than one chunk
 Result<Unlink::Reply> Stripe::fop(Call& call, Unlink& op) {
-  const Unlink piece{.loc = op.loc, .xdata = like_first_piece(call, op.xdata)};
-  return change_names(call, op, {op.loc},
-                      [&](Call own, std::size_t child, const auto&) -> Result<Void> {
-                        TRY_VOID(group_.wind(child, own, piece));
-                        return Void{};
-                      });
+  Unlink first = op, piece{.loc = op.loc, .xdata = like_first_piece(call, op.xdata)};
+  first.xdata.set_int(trash::report_key, 1);
+  piece.xdata.set_int(trash::report_key, 1);
+  std::vector<Dict> reports(group_.size());
+  const auto follow = [&](Call own, std::size_t child, const auto&) -> Result<Void> {
+    TRY(Unlink::Reply removed, group_.wind(child, own, piece));
+    reports[child] = std::move(removed.xdata);
+    return Void{};
+  };
+  TRY(Unlink::Reply reply, change_names(call, first, {op.loc}, follow));
+  reports[0] = reply.xdata;
+  if (const Result<Void> done = remove_incomplete_from_trash(call, reports); !done)
+    log_.warning("{}: only a part of the file is in the trash, and cannot be removed: {}",
+                 describe(op.loc), describe(done.error()));
+  return reply;
+}
+
+/// Each brick decides alone whether the trash keeps its piece, which may be too large or find no
+/// room. Without that piece, the file would be restored with zeros in place of its data.
+/// reports  the xdata of each child's reply to the unlink
+/// Suspends; cost nothing unless the file is incomplete
+Result<Void> Stripe::remove_incomplete_from_trash(const Call& caller,
+                                                  const std::vector<Dict>& reports) {
+  const auto is_lost = [](const Dict& report) { return report.contains(trash::not_kept_key); };
+  if (std::ranges::none_of(reports, is_lost)) return Void{};
+  Call call = as_root(caller);
+  for (const std::size_t child : group_.all()) {  // without the first piece, no client sees the file
+    const std::optional<Gfid> directory = reports[child].get_gfid(trash::directory_key);
+    const std::optional<std::string_view> name = reports[child].get_text(trash::name_key);
+    if (!directory || !name) continue;
+    const Unlink kept{.loc = Loc::of(inodes().intern(*directory, S_IFDIR), *name)};
+    TRY_VOID(unless_gone(group_.wind(child, call, kept)));
+    reached("stripe: a piece of an incomplete file leaves the trash");
+  }
+  return Void{};
 }
 
 /// cost  4 round trips

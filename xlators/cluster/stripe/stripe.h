@@ -183,6 +183,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   template <class F>
   Result<typename F::Reply> change_names(Call& call, const F& op, const std::vector<Loc>& names,
                                          const Follow<F>& follow);
+  Result<Void> remove_incomplete_from_trash(const Call& call, const std::vector<Dict>& reports);
 
   // data.cc
   struct Piece {

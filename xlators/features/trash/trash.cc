@@ -251,7 +251,22 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   TRY(const Rename::Reply moved, std::move(renamed));
   reached("trash: a deleted file is kept");
   report_change(place.directory->gfid());
-  return Unlink::Reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
+  Unlink::Reply reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
+  if (op.xdata.contains(trash::report_key)) {
+    reply.xdata.set_gfid(trash::directory_key, move.to.pargfid());
+    reply.xdata.set_text(trash::name_key, move.to.name);
+  }
+  return reply;
+}
+
+Result<Unlink::Reply> Trash::delete_piece(Call& call, Unlink& op) {
+  Call own = own_call(call);
+  Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
+  TRY(const std::optional<Lookup::Reply> piece, unless_gone(next(own, look)));
+  TRY(Unlink::Reply reply, next(call, op));
+  if (piece && piece->stat.is_regular() && piece->stat.nlink == 1 && piece->stat.size > 0)
+    reply.xdata.set_int(trash::not_kept_key, 1);
+  return reply;
 }
 
 Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
@@ -262,6 +277,7 @@ Result<Unlink::Reply> Trash::fop(Call& call, Unlink& op) {
     if (!moved && moved.error() != Errno::noent)
       log_.warning("cannot move \"{}\" to the trash, so it is deleted: {}", op.loc.name,
                    describe(moved.error()));
+    if (op.xdata.contains(trash::report_key)) return delete_piece(call, op);
   }
   return next(call, op);
 }

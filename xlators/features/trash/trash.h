@@ -106,6 +106,8 @@ class Trash final : public Xlator {
 
   /// Returns nothing if the file is not to be kept.
   Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Unlink& op);
+  /// Deletes a piece of a striped file that is not kept, and reports if it had data. Suspends.
+  Result<Unlink::Reply> delete_piece(Call& call, Unlink& op);
   /// Returns the only name of a file if that is in the trash. Suspends.
   Result<std::optional<Loc>> name_in_trash(Call& own, const InodePtr& file);
   Result<Void> keep_copy(const Call& call, const InodePtr& inode, std::uint64_t new_size,
