@@ -19,6 +19,9 @@ ASHLAR_KEY(lookup_keys, fewest_links, "ashlar.fewest-links", flag, process, neut
 /// those that the request has named.
 ASHLAR_KEY(lookup_keys, xattrs_incomplete, "ashlar.xattrs-incomplete", flag, reply, neutral)
 
+/// In a LOOKUP: the caller wants to know if lookups wait for the disk. In the reply: they do.
+ASHLAR_KEY(lookup_keys, disk_wait, "ashlar.disk-wait", flag, both, neutral)
+
 /// A file has one xattr with this prefix for each of its links. The pattern requests all of them.
 ASHLAR_NAME(lookup_keys, gfid2path_prefix, "trusted.gfid2path.", text, stored, neutral)
 ASHLAR_KEY(lookup_keys, all_gfid2path, "trusted.gfid2path.*", any, request, neutral)

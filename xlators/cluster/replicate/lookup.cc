@@ -146,6 +146,7 @@ Lookup Replicate::request_of(const Lookup& op) const {
   request.xdata.erase(lookup_keys::fewest_links);
   request.xdata.erase(cluster::settle_name_key);
   request.xdata.erase(cluster::before_setxattr_key);
+  if (op.xdata.contains(lookup_keys::may_be_old)) request.xdata.set_int(lookup_keys::disk_wait, 1);
   replicas_.request(request.xdata);
   request.xdata.set_text(keys::link_count, std::string(keys::xattrop_index_count.text));
   return request;

@@ -39,6 +39,8 @@ void Replicate::record_index_state(const Answers<Lookup>& answers, const Session
                                    Nanos asked_at) {
   record_indices(answers, sessions, asked_at);
   const ChildSet with_times = succeeded_with(answers, keys::mdata);
+  for (const std::size_t child : succeeded(answers))
+    disk_waits_.read((*answers[child])->xdata, lane().now());
   finds_names_ = !succeeded(answers).empty();
   if (finds_names_) has_times_ = with_times.contains(succeeded(answers));
 }
@@ -69,6 +71,7 @@ bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
   if (options.consistent_metadata || options.metadata_heal || call.is_internal()) return false;
   if (op.xdata.contains(heal_names::op)) return false;
   if (op.loc.is_named() && !finds_names_) return directory_lock(op.loc) != nullptr;
+  if (disk_waits_.is_recent(lane().now())) return false;
   return has_times_ && op.xdata.contains(lookup_keys::may_be_old);
 }
 
@@ -104,6 +107,7 @@ std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, con
     return reply;
   }
   finds_names_ = true;
+  disk_waits_.read(xdata, lane().now());
   if (!op.xdata.contains(lookup_keys::may_be_old) || !xdata.contains(keys::mdata)) return {};
   const ReplicaState seen = replicas_.read(*reply);
   if (seen.witness.has_any() || seen.is_bad || seen.loss != 0 || seen.stat.nlink == 0) return {};

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "protocol/brick/disk_waits.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/child_status.h"
 #include "xlators/cluster/common/directory_reader.h"
@@ -312,6 +313,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
   Nanos clean_at_{0};         ///< When all children last reported an empty heal index.
   Nanos pending_seen_at_{0};  ///< When the last report of a pending heal arrived.
   /// Objects have the mdata xattr, so their times are equal on all bricks.
+  disk_waits::Reports disk_waits_;
   bool has_times_ = false;
   bool finds_names_ = false;  ///< The last lookup found something.
 };

@@ -246,6 +246,7 @@ Result<Lookup::Reply> ClientDelegations::look_up(Call& call, Lookup& op) {
   if (!object || (wants_xattrs && object->xattr_state == Object::Xattrs::too_large)) {
     const Gfid parent = op.loc.pargfid();
     TRY(Lookup::Reply reply, send(call, op));
+    directories_.record_disk_wait(reply.xdata);
     if (reply.stat.is_dir() && !parent.is_null()) directories_.found_in(reply.stat.gfid, parent);
     return reply;
   }

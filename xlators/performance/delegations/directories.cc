@@ -138,7 +138,8 @@ void Directories::count_miss(const Gfid& gfid) {
   if (misses >= misses_min) {
     if (std::has_single_bit(misses))
       nursery_.spawn([this, gfid, misses] { acquire(gfid, misses * entries_per_miss); });
-  } else if (misses_often && !history.has_tried_short_listing) {
+  } else if (misses_often && !history.has_tried_short_listing &&
+             !disk_waits_.is_recent(self_.lane().now())) {
     begin_short_listing(gfid);
     list_siblings(gfid);
   }

@@ -14,6 +14,7 @@
 #include "deferred_opens.h"
 #include "fetcher.h"
 #include "leases.h"
+#include "protocol/brick/disk_waits.h"
 
 namespace ashlar::delegation {
 
@@ -49,6 +50,8 @@ class Directories {
   /// A lookup in the directory had to go to the bricks. After several, acquires it in the
   /// background. While the client misses often, one is enough for a small directory.
   void count_miss(const Gfid& gfid);
+  /// Takes note if the reply to a lookup says that the brick waits for its disk.
+  void record_disk_wait(const Dict& reply) { disk_waits_.read(reply, self_.lane().now()); }
   /// Waits briefly if an earlier miss is acquiring the directory as a small one. Suspends then.
   void wait_for_short_listing(const Gfid& gfid);
 
@@ -128,6 +131,7 @@ class Directories {
   Mode mode_ = Mode::off;
   std::unordered_map<Gfid, History, GfidHash> histories_;
   std::deque<Nanos> miss_times_;  ///< The latest misses in any directory.
+  disk_waits::Reports disk_waits_;
   /// The short listings that are under way, and until when lookups wait for each.
   std::map<Gfid, Nanos> short_listings_;
   Gfid searched_parent_;  ///< The parent of the last directories that misses have listed.

@@ -21,6 +21,7 @@
 #include "core/pace.h"
 #include "core/xlator.h"
 #include "protocol/brick/deleted_files.h"
+#include "protocol/brick/disk_waits.h"
 #include "protocol/local_file.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
@@ -586,6 +587,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::uint64_t bytes_in_flight_ = 0;  ///< The space that the running changes may allocate.
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
+  disk_waits::Gauge lookup_gauge_;
   std::vector<InodePtr> unflushed_;
   std::vector<Gfid> zero_counters_;  ///< See metadata/zero_counters.cc.
   Pace uncached_read_pace_;

@@ -205,8 +205,12 @@ Result<Void> identify(const NamedLookup& lookup, int dirfd, Found& found) {
 /// cost  a missing name: 2 syscalls, 3 for distribute; a known object: 2, or with request keys 5
 ///       and 1 for each answer; an unknown object: 8 and 1 for each answer
 Result<Lookup::Reply> Posix::serve(Call& call, Lookup& op) {
+  const Nanos began = lane().now();
   Result<Lookup::Reply> reply =
       op.loc.is_named() ? lookup_named(call, op) : lookup_nameless(call, op);
+  if (reply && op.xdata.contains(lookup_keys::disk_wait) &&
+      lookup_gauge_.record(lane().now() - began))
+    reply->xdata.set_int(lookup_keys::disk_wait, 1);
   // Heal and rebalance, also those of GlusterFS, would make a copy without the other xattrs.
   if (reply && call.is_internal() && op.xdata.contains(keys::list_xattr) &&
       reply->xdata.contains(lookup_keys::xattrs_incomplete))

@@ -30,7 +30,7 @@ constexpr std::array answered_elsewhere = {
     keys::link_count.text,      keys::multi_dom_lk_count.text,
     keys::unlinked_lookup.text, keys::umask.text,
     keys::connection_id.text,   keys::volume_id.text,
-    keys::preop_parent_key.text};
+    keys::preop_parent_key.text, lookup_keys::disk_wait.text};
 
 /// Most names differ from a pattern before its first wildcard, which is much faster to check.
 bool matches(std::string_view pattern, std::string_view text) {
