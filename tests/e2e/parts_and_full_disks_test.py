@@ -69,12 +69,13 @@ def test_the_trash_keeps_no_part_of_a_truncated_file(box):
 def test_the_trash_keeps_a_striped_file_whole_or_not_at_all(box):
     """The limit on the size applies to each piece, and the pieces of these files lie on both sides of it."""
     node = box.node()
-    options = (("features.trash", "on"), ("features.trash-max-filesize", "1MB"))
-    for form in ("stripe", "striped-replica"):
+    options = (("features.trash", "on"), ("features.trash-max-filesize", "1152KB"))  # nine chunks
+    for form, coalesce in (("stripe", "off"), ("striped-replica", "on")):  # if on, the first piece is the largest
         words, bricks = FORMS[form]
-        volume = Volume.create(node, form, form=words, bricks=bricks, options=options)
+        volume = Volume.create(node, form, form=words, bricks=bricks,
+                               options=(*options, ("cluster.stripe-coalesce", coalesce)))
         mount = node.mount(node, form)
-        files = {f"file{kib}": os.urandom(kib << 10) for kib in (100, 1000, 1100, 1200, 2100, 2200, 4000)}
+        files = {f"file{kib}": os.urandom(kib << 10) for kib in (100, 1000, 1200, 2400, 4000)}
         for name, data in files.items():
             (mount / name).write_bytes(data)
             (mount / name).unlink()
