@@ -45,7 +45,7 @@ def _ratio(value: float) -> str:
 
 
 def tables(samples: Sequence[DiskSample | CpuSample], figures: Sequence[str]) -> Iterator[str]:
-    """Yields the lines of a table of medians for each volume, and of one with the first figure's ratios to GlusterFS."""
+    """Yields the lines of a table of medians for each volume, and of one with the ratios to GlusterFS."""
     volumes = list(dict.fromkeys(sample.volume for sample in samples))
     rows = list(dict.fromkeys(sample.row for sample in samples))
     names = list(dict.fromkeys(sample.contender for sample in samples))

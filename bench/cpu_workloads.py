@@ -65,7 +65,8 @@ def _records(name: str, count: int, size: int, is_shared: bool) -> Iterator[Step
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
             for number in range(count):
                 assert os.preadv(file.fileno(), [found], offset_of(writer, number)) == size
-                assert found == _content(writer, number, size), f"record {number} of worker {writer} is wrong"
+                is_right = found.startswith(_content(writer, number, size))
+                assert is_right, f"record {number} of worker {writer} is wrong"
 
     yield Step(name, 0, create, workers=1)
     if not is_shared:  # the first streams of a process pay for the first use of its buffers

@@ -16,7 +16,7 @@ namespace ashlar::disk_waits {
 /// because the process may have been preempted.
 class Gauge {
  public:
-  /// Records the duration of a lookup. Returns whether the reply should have lookup_keys::disk_wait.
+  /// Records the duration of a lookup. Returns whether the reply is to report a wait.
   bool record(Nanos duration) {
     const bool is_slow = duration >= seek_min;
     latest_ = ((latest_ << 1U) | (is_slow ? 1U : 0U)) & window;

@@ -66,6 +66,7 @@ PROGRAMS = {
     "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
                       "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
+    "stray-write-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=StrayWrites.*"),
     "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),

@@ -14,6 +14,7 @@
 #include "xlators/cluster/disperse/disperse.h"
 #include "xlators/cluster/disperse/non-atomic/in_doubt.h"
 #include "xlators/cluster/disperse/put.h"
+#include "xlators/cluster/disperse/transaction/rmdir_unlock.h"
 
 namespace ashlar::disperse {
 
@@ -269,7 +270,7 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   std::list<LockRef> locks;
   std::list<Turn> turns;
   std::vector<HeldLock*> changed;
-  [[maybe_unused]] HeldLock* removed = nullptr;
+  HeldLock* removed = nullptr;
   for (const LockedDirectory& one : directories) {
     TRY(HeldLockPtr acquired, locks_.acquire(one.directory, {}, call, false));
     locks_.record_names(*locks.emplace_back(locks_, std::move(acquired)), one.names);
@@ -298,12 +299,10 @@ Result<typename F::Reply> Disperse::lock_and_change(Call& call, F& op, bool& is_
   HeldLockPtr created;
   if constexpr (std::same_as<F, Create>)
     created = locks_.request_with_create(request, targets, call);
-  if constexpr (std::same_as<F, Rmdir>)
-    if (removed) removed->request_unlock_with(request);
   is_sent = true;
-  Answers<F> answers = send(targets, with_unfilled_directory(locks), call, request);
-  if constexpr (std::same_as<F, Rmdir>)
-    if (removed) removed->record_unlocked(answers);
+  Answers<F> answers = RmdirUnlock::send_with(removed, request, [&] {
+    return send(targets, with_unfilled_directory(locks), call, request);
+  });
   if constexpr (std::same_as<F, Create>)
     if (created && created->adopt_created(answers, op)) locks_.keep_created(created);
   const ChildSet done = full_successes<F>(answers) & members();

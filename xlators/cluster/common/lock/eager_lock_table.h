@@ -69,8 +69,9 @@ class SharedLock {
   bool is_ready = false;  ///< The bricks have granted the lock.
   bool is_closing = false;
   bool is_awaited = false;  ///< A fop or another client waits, so the unlock must not be deferred.
-  bool is_contended = false;      ///< Another client waits.
-  std::optional<LockTurn> turn;   ///< Set if the lock has stayed open all the same.
+  bool is_contended = false;  ///< Another client waits.
+  /// Set if the lock has stayed open all the same.
+  std::optional<LockTurn> current_turn;
   bool is_from_creation = false;  ///< The bricks granted it before the object existed.
   KnownNames known_names;         ///< Used if a whole directory is locked.
   Nanos last_use{0};
@@ -205,16 +206,17 @@ class EagerLockTable {
   /// Begins one fop's use of a lock that is ready.
   static void add_user(Lock& lock) {
     ++lock.users;
-    if (!lock.turn) return;
-    invariant(lock.turn->uses < LockTurn::uses_max, "a turn admits a limited number of fops");
-    if (++lock.turn->uses == 2) reached("a contended lock serves several fops");
-    if (lock.turn->uses == LockTurn::uses_max) lock.close();
+    if (!lock.current_turn) return;
+    invariant(lock.current_turn->uses < LockTurn::uses_max,
+              "a turn admits a limited number of fops");
+    if (++lock.current_turn->uses == 2) reached("a contended lock serves several fops");
+    if (lock.current_turn->uses == LockTurn::uses_max) lock.close();
   }
   /// Ends one fop's use of a lock, and closes the lock if `closes` is set. Does not suspend.
   void remove_user(Lock& lock, bool closes) {
     --lock.users;
     lock.last_use = children_.lane().now();
-    if (closes || (lock.turn && !may_have_turn(lock))) lock.is_closing = true;
+    if (closes || (lock.current_turn && !may_have_turn(lock))) lock.is_closing = true;
     lock.changed.notify_all();
   }
   /// Releases a lock that is not in the table on a new fiber, and then calls `then` there.
@@ -248,16 +250,17 @@ class EagerLockTable {
     const bool is_in_use = lock.users > 0 || now < lock.last_use + hand_over_time;
     if (lock.is_closing || !is_in_use || !may_have_turn(lock) || !entry.turns.allow_turn())
       return lock.close();
-    lock.turn = {
+    lock.current_turn = {
         .ends_at = now + LockTurn::time_max, .idle_max = hand_over_time, .uses = earlier_uses};
     lock.changed.notify_all();
   }
 
   /// When the lock is closed, unless it is used or closed before.
   Nanos closing_time(const Lock& lock) const {
-    const Nanos in_any_case = lock.turn ? lock.turn->ends_at : never;
+    const Nanos in_any_case = lock.current_turn ? lock.current_turn->ends_at : never;
     if (lock.users > 0) return in_any_case;
-    const Nanos after_pause = lock.turn ? lock.last_use + lock.turn->idle_max : never;
+    const Nanos after_pause =
+        lock.current_turn ? lock.last_use + lock.current_turn->idle_max : never;
     return std::min({in_any_case, after_pause, expiry(lock), lock.closes_at});
   }
 
@@ -269,7 +272,7 @@ class EagerLockTable {
       if (lock->changed.wait(deadline) == Wake::canceled) break;
     }
     lock->is_closing = true;
-    if (lock->turn) entry.turns.record(*lock->turn);
+    if (lock->current_turn) entry.turns.record(*lock->current_turn);
     Shield shield;
     lock->changed.wait_until([&] { return lock->users == 0; });
     lock->end();

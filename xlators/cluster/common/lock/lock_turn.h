@@ -21,7 +21,7 @@ struct LockTurn {
 };
 
 /// The outcome of a client's recent turns with one lock. A turn with a single use has only delayed
-/// the other clients, so the next hand-overs come at once. Their number doubles with each such turn.
+/// the other clients, so the next hand-overs come at once. Each such turn doubles their number.
 class TurnHistory {
  public:
   /// Called once for each contended lock. Returns whether that lock gets a turn.

@@ -530,18 +530,6 @@ Result<Void> HeldLock::store_size() {
   return Void{};
 }
 
-void HeldLock::request_unlock_with(Rmdir& op) {
-  if (users != 1 || leaves_records_ || !dirty_added_.is_zero()) return;
-  close();  // a rollback can bring the directory back, and then nothing may rely on this lock
-  const compound_keys::FirstLock own{.owner = lock_.call.lk_owner, .domain = lock_.domain};
-  op.xdata.set_bytes(compound_keys::then_unlock_inode, own.encode());
-}
-
-void HeldLock::record_unlocked(Answers<Rmdir>& answers) {
-  for (const std::size_t child : succeeded(answers))
-    if ((*answers[child])->xdata.erase(compound_keys::then_unlock_inode)) locked_.remove(child);
-}
-
 void HeldLock::end() {
   invariant(users == 0, "a lock is released only after its last fop");
   Shield shield;

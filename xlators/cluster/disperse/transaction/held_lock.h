@@ -66,10 +66,6 @@ class HeldLock : public SharedLock {
   /// cost  0, or 1 round trip if a brick was lost since prepare(). Suspends.
   /// errors  notconn: too few bricks have the change, and its outcome is unknown
   Result<Void> confirm(ChildSet done, ChangeType type);
-  /// Lets the RMDIR of the locked directory release the lock on each brick that removes it, unless
-  /// another fop uses the lock or a post-op is due. record_unlocked() must follow.
-  void request_unlock_with(Rmdir& op);
-  void record_unlocked(Answers<Rmdir>& answers);
   /// Removes the children from the members, and closes the lock.
   void exclude(ChildSet children);
   /// Leaves the object dirty for heal, because it is unknown which bricks have a change.
@@ -215,6 +211,8 @@ class HeldLock : public SharedLock {
   bool has_compared_counters = false;  ///< See check_counters() in attributes.cc.
 
  private:
+  friend class RmdirUnlock;
+
   struct Replies;
   bool is_dir() const { return lock_.inode->is_dir(); }
   Answers<Xattrop> xattrop(ChildSet targets, const Dict& counters, const Dict& xdata,

@@ -216,6 +216,18 @@ ssize_t write_listed_ranges(const Brick& brick, const Target& target, const Writ
   return static_cast<ssize_t>(done);
 }
 
+/// Serves any write but that of a fragment. Returns as DataFile::write.
+ssize_t write_data(const Brick& brick, const Target& target, const Write& op, bool is_direct) {
+  if (write_ranges::has_list(op)) return write_listed_ranges(brick, target, op, is_direct);
+  if ((target.open_flags() & O_APPEND) == 0 || !op.xdata.contains(names::protect_writes))
+    return write_range(brick, target, op, is_direct, op.offset, op.data);
+  std::vector<iovec> parts;
+  op.data.append_iovecs(parts);
+  const IoBuf copy = is_direct && !is_aligned(parts) ? aligned_copy(op.data) : IoBuf();
+  if (copy.size() > 0) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
+  return repeat_append(brick, target, op, std::move(parts));
+}
+
 /// Serves an atomic write of cluster/disperse. The caller holds the object's update lock.
 Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
                             const VersionedWrite& wanted, bool is_direct, Dict& reply) {
@@ -295,11 +307,6 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
   // append. Without the lock they deny it, and replicate then syncs the file as after an overwrite.
   const bool is_atomic =
       (wants_append && !is_direct) || counted || op.xdata.contains(keys::write_update_atomic);
-  std::vector<iovec> parts;
-  op.data.append_iovecs(parts);
-  const bool needs_copy = is_direct && !counted && !is_group && !is_aligned(parts);
-  const IoBuf copy = needs_copy ? aligned_copy(op.data) : IoBuf();
-  if (needs_copy) parts = {{.iov_base = copy.data(), .iov_len = copy.size()}};
   Write::Reply reply;
   auto write = [&]() -> Result<Void> {
     std::unique_lock<std::mutex> lock;
@@ -317,20 +324,13 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       return fail(Errno::range, name(), "a group of writes must not extend the file");
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
-    const auto put_data = [&] {
-      if (is_group) return write_listed_ranges(*brick_, target, op, is_direct);
-      if ((open_flags & O_APPEND) && op.xdata.contains(names::protect_writes))
-        return repeat_append(*brick_, target, op, std::move(parts));
-      if (is_direct) return write_direct(*brick_, target, op, std::move(parts), op.offset);
-      return target.data().write(std::move(parts), op.offset);
-    };
     const bool grows = end > reply.prestat.size || (open_flags & O_APPEND) != 0;
     announce_write(target, settings, call, grows);
     if (counted) {
       TRY_VOID(write_fragment(*brick_, target, op, *counted, is_direct, reply.xdata));
       reply.written = static_cast<std::uint32_t>(op.data.size());
     } else {
-      const ssize_t put = put_data();
+      const ssize_t put = write_data(*brick_, target, op, is_direct);
       if (put < 0) return fail(static_cast<Errno>(-put), name());
       reply.written = static_cast<std::uint32_t>(put);
     }

@@ -27,6 +27,7 @@ class ColdDisksTest : public TappedVolumeTest {
       return app.inode(app.send(op).stat);
     };
     std::vector<InodePtr> found;
+    found.reserve(directories);
     for (std::size_t i = 0; i < directories; ++i)
       found.push_back(app.at(fmt::format("d{}", i)).inode);
     return requests_of(app, [&] {
