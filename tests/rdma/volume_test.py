@@ -4,6 +4,7 @@ Needs two RDMA devices that reach each other, real ones or software (docs/guide/
 give it a machine of its own.
 """
 
+import errno
 import os
 import subprocess
 import time
@@ -11,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
 from lib import rdma, workloads
-from lib.case import timeout
+from lib.case import expect_errno, timeout
 from lib.shell import run, wait_for
 from lib.volume import Volume
 
@@ -121,17 +122,20 @@ def test_a_killed_brick_comes_back(box):
 
 @timeout(900)
 def test_a_cut_link_is_noticed_and_comes_back(box):
+    """Without redundancy, a call waits for the ping timeout and then fails."""
     volume, mount = _mounted(box)
     (mount / "before").write_text("before")
     interface = rdma.links()[0].interface
     run(["tc", "qdisc", "add", "dev", interface, "root", "netem", "loss", "100%"])
     try:
-        write = workloads.start(["sh", "-c", f"echo after > {mount.path}/after"], subprocess.DEVNULL)
+        expect_errno(errno.ENOTCONN, (mount / "during").write_text, "during")
         wait_for("a word of the lost brick", lambda: "disconnected from" in mount.log(), timeout_s=90)
     finally:
         run(["tc", "qdisc", "del", "dev", interface, "root"])
-    assert write.wait(120) == 0
-    assert (mount / "after").read_text() == "after\n"
+    wait_for("the reconnect", lambda: mount.log().count("connected to ") >= 2, timeout_s=120)
+    (mount / "after").write_text("after")
+    mount.drop_caches()
+    assert [(mount / name).read_text() for name in ("before", "after")] == ["before", "after"]
 
 
 def _copy_through_an_outage(box, form, bricks):
