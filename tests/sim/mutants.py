@@ -67,6 +67,7 @@ PROGRAMS = {
                       "--gtest_filter=InterruptedChange.*"),
     "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
     "stray-write-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=StrayWrites.*"),
+    "write-group-tests": ("tests/unit/xlators/cluster/replicate/round_trips_test", "--gtest_filter=WriteGroupsTest.*"),
     "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),

@@ -1,4 +1,7 @@
 // Overwrites that begin at the same time share one request to each brick.
+#include <sys/resource.h>
+
+#include <csignal>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -123,6 +126,28 @@ TEST_F(WriteGroupsTest, AWriteDoesNotFailWithAnotherOfItsGroup) {
     EXPECT_EQ(writer.write(scattered_blocks), (std::map<std::size_t, Errno>{{4, Errno::dquot}}));
     EXPECT_GE(writer.groups[0], 1);
     writer.expect_equal_replicas();
+  }));
+}
+
+/// The kernel rejects every write beyond RLIMIT_FSIZE, even within the file.
+TEST_F(WriteGroupsTest, ARangeThatTheFileSystemRejectsIsNotAcknowledged) {
+  REQUIRE_BRICKS(simulate(8, {}, [](SimGroup& group) {
+    constexpr std::size_t far_block = 20'000;
+    Overwriter writer(group);
+    EXPECT_TRUE(writer.write({far_block}).empty());
+    rlimit usual{};
+    ASSERT_EQ(::getrlimit(RLIMIT_FSIZE, &usual), 0);
+    const rlimit lowered{.rlim_cur = far_block * Overwriter::block_bytes,
+                         .rlim_max = usual.rlim_max};
+    const auto handler = std::signal(SIGXFSZ, SIG_IGN);
+    EXPECT_EQ(::setrlimit(RLIMIT_FSIZE, &lowered), 0);
+    const std::map<std::size_t, Errno> errors = writer.write({1, 2, far_block, 4});
+    EXPECT_EQ(::setrlimit(RLIMIT_FSIZE, &usual), 0);
+    EXPECT_NE(std::signal(SIGXFSZ, handler), SIG_ERR);
+    EXPECT_EQ(errors, (std::map<std::size_t, Errno>{{far_block, Errno::fbig}}));
+    EXPECT_GE(writer.groups[0], 1);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      EXPECT_TRUE(writer.replica(brick) == writer.content) << brick;
   }));
 }
 
