@@ -67,7 +67,7 @@ def brick_log(volume):
 
 @timeout(400)
 def test_a_scrub_continues_after_a_kill_and_misses_no_file(box):
-    volume = filled_volume(box)
+    volume = filled_volume(box, CHECKED_FILES)
     bitrot.enable(volume)
     paths = sorted(volume.brick.glob("d*/f*"), key=lambda path: path.stat().st_ino)
     bitrot.flip(paths[-1], 0)
@@ -79,13 +79,13 @@ def test_a_scrub_continues_after_a_kill_and_misses_no_file(box):
     def saved_files():
         return int((volume.brick / ".glusterfs/checksums/scrub").read_text().splitlines()[2].split()[3])
 
-    wait_for("the saved position", lambda: saved_files() >= FILES // 6)
+    wait_for("the saved position", lambda: saved_files() >= CHECKED_FILES // 6)
     volume.kill_brick()
     volume.restart_brick()
-    assert FILES // 6 <= bitrot.total(volume, "scrubbedFiles") < FILES
+    assert CHECKED_FILES // 6 <= bitrot.total(volume, "scrubbedFiles") < CHECKED_FILES
     bitrot.bitrot(volume, "scrub", "resume")
     wait_for("the end of the scrub", lambda: "the scrub has verified" in brick_log(volume), timeout_s=120)
-    assert f"the scrub has verified {FILES + 1} files, and skipped 0" in brick_log(volume)
+    assert f"the scrub has verified {CHECKED_FILES + 1} files, and skipped 0" in brick_log(volume)
     assert bitrot.total(volume, "errorCount") == 1
 
 
