@@ -531,7 +531,9 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   }
   const Known known = learn(*inode, answers, having, asked_at);
   const auto& [up_to_date, size] = known;
-  const ChildSet best = size ? up_to_date & having : with_latest_attributes(answers, having);
+  // The version of a brick that differs from enough others can be higher without being newer.
+  const ChildSet candidates = up_to_date.empty() ? having : up_to_date & having;
+  const ChildSet best = with_latest_attributes(answers, candidates);
   const bool is_behind = (size || up_to_date.empty()) && up_to_date != having;
   const bool is_divergent = size && has_divergent_brick(*inode, answers, up_to_date, *size);
   const bool is_outdated = !good_bricks_.state(*inode).outdated.empty();

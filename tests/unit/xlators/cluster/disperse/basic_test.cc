@@ -1,4 +1,6 @@
 // Files on a disperse group: what is written is read, by whom ever, with as many bricks as are needed.
+#include <sys/xattr.h>
+
 #include <filesystem>
 #include <fstream>
 
@@ -190,6 +192,36 @@ TEST_F(DisperseTest, AFileThatIsWrittenTellsXattrsWithItsAttributes) {
     ASSERT_TRUE(told);
     EXPECT_EQ(told->stat.size, 6u);
     EXPECT_EQ(told->xdata.get_bytes("user.x"), "value");
+    graph->stop();
+  }));
+}
+
+/// A brick that has missed the removal of a linkto file keeps it when the file migrates to the set,
+/// and its metadata version can be the highest. Another client's lock hides the size from a lookup.
+TEST_F(DisperseTest, ALookupOfALockedFileTakesNoXattrsFromABrickThatDiffersFromEnoughOthers) {
+  REQUIRE_BRICKS(simulate(6, four_and_two, [](SimGroup& group) {
+    auto graph = group.start_client(), other = group.start_client();
+    GroupClient writer(*graph, 1), reader(*other, 2);
+    this_fiber::sleep_for(1s);
+    make_file(writer, "f", "text");
+    const FdPtr fd = open_file(writer, "f");
+    Fsetxattr set{.fd = fd};
+    set.dict.set_bytes(DictKey("user.x"), "new");
+    ASSERT_TRUE(writer.send(set));
+    this_fiber::sleep_for(5s);
+    const std::string stale = group.path(0) + "/f";
+    std::string version = xattr_of(stale, "trusted.ec.version");
+    ++version.at(10);
+    ASSERT_EQ(::setxattr(stale.c_str(), "trusted.ec.version", version.data(), version.size(), 0),
+              0);
+    ASSERT_EQ(::setxattr(stale.c_str(), "user.x", "old", 3, 0), 0);
+    ASSERT_TRUE(writer.write(fd, 0, "longer"));
+    Lookup look{.loc = Loc::of(reader.root(), "f")};
+    look.xdata.set_uint(DictKey("user.x"), 3);
+    const auto found = reader.send(look);
+    ASSERT_TRUE(found);
+    EXPECT_EQ(found->xdata.get_bytes("user.x"), "new");
+    other->stop();
     graph->stop();
   }));
 }
