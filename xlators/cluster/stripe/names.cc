@@ -365,8 +365,8 @@ Result<Void> Stripe::remove_incomplete_from_trash(const Call& caller,
   const auto is_lost = [](const Dict& report) { return report.contains(trash::not_kept_key); };
   if (std::ranges::none_of(reports, is_lost)) return Void{};
   Call call = as_root(caller);
-  for (const std::size_t child :
-       group_.all()) {  // without the first piece, no client sees the file
+  // The first piece goes first, because no client sees the file without it.
+  for (const std::size_t child : group_.all()) {
     const std::optional<Gfid> directory = reports[child].get_gfid(trash::directory_key);
     const std::optional<std::string_view> name = reports[child].get_text(trash::name_key);
     if (!directory || !name) continue;

@@ -262,9 +262,10 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
 Result<Unlink::Reply> Trash::delete_piece(Call& call, Unlink& op) {
   Call own = own_call(call);
   Lookup look{.loc = Loc::of(op.loc.parent, op.loc.name)};
-  TRY(const std::optional<Lookup::Reply> piece, unless_gone(next(own, look)));
+  const Result<Lookup::Reply> piece = next(own, look);
   TRY(Unlink::Reply reply, next(call, op));
-  if (piece && piece->stat.is_regular() && piece->stat.nlink == 1 && piece->stat.size > 0)
+  // A piece that cannot be examined must still be removable, and may have had data.
+  if (!piece || (piece->stat.is_regular() && piece->stat.nlink == 1 && piece->stat.size > 0))
     reply.xdata.set_int(trash::not_kept_key, 1);
   return reply;
 }
