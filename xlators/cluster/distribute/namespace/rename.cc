@@ -6,7 +6,8 @@
 // the removal of the old linkto file remain.
 //
 // 1. Store the record on the file. Reserve the new name: store the record on a file to be replaced
-//    on another subvolume, or create a linkto file on DH if the name is free. Sync the reservation.
+//    on another subvolume, or create a linkto file on DH if the name is free. Sync the reservation,
+//    and the record too if it has to decide between two files.
 // 2. Rename the file on SC. This is the commit point. Sync it if step 3 removes anything.
 // 3. Replace what DH has under the new name by a linkto file, remove the replaced file, and sync
 //    both. Remove the linkto file of the old name.
@@ -413,8 +414,16 @@ Result<Void> RenameFops::prepare(Call& call, const FileRename& job, Attempt& att
   TRY_VOID(stored);
   TRY_VOID(marked);
   TRY_VOID(linkto);
+  // After a power loss, heal can take a file's name from one brick and its xattrs from the others.
+  Result<Void> recorded;
+  if (job.replaces_elsewhere())
+    nursery.spawn(
+        [&] { recorded = durability_.commit_names(call, job.old_name.parent, job.source); });
   const std::optional<Child> reserved = job.reserved_on();
-  return reserved ? durability_.commit_names(call, job.new_name.parent, *reserved) : Void{};
+  const Result<Void> synced =
+      reserved ? durability_.commit_names(call, job.new_name.parent, *reserved) : Void{};
+  nursery.join();
+  return synced ? recorded : synced;
 }
 
 /// Step 2. After a failed sync the outcome is unknown, as after a lost reply.

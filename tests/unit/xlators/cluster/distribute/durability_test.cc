@@ -319,6 +319,7 @@ TEST_F(Durability, ARenameSyncsEachStepBeforeAnotherSubvolumeFollows) {
     ASSERT_TRUE(user.rename(temporary, name));
     const std::size_t committed = script.find(0, "rename"), replaced = script.find(1, "rename");
     EXPECT_LT(script.find(1, "fsyncdir", script.find(1, "setxattr")), committed);
+    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "setxattr")), committed);
     EXPECT_LT(script.find(0, "fsyncdir", committed), replaced);
     EXPECT_LT(script.find(1, "fsyncdir", replaced), script.find(0, "removexattr"));
   });
