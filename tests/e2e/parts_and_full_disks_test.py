@@ -86,6 +86,29 @@ def test_the_trash_keeps_a_striped_file_whole_or_not_at_all(box):
             assert len(list((brick / ".trashcan").glob("file*"))) == len(kept), brick
 
 
+def test_the_trash_invents_no_piece_if_the_deleting_client_has_died(box):
+    """The test removes a piece from the trash of one brick, as if that brick had not kept it."""
+    node = box.node()
+    words, bricks = FORMS["stripe"]
+    volume = Volume.create(node, "stripe", form=words, bricks=bricks, options=[("features.trash", "on")])
+    mount = node.mount(node, "stripe")
+    (mount / "a/b").mkdir(parents=True)
+    data = os.urandom(MIB)
+    for name in ("whole", "incomplete"):
+        (mount / "a/b" / name).write_bytes(data)
+        (mount / "a/b" / name).unlink()
+    piece, = (volume.bricks[1] / ".trashcan/a/b").glob("incomplete*")
+    handle, = (path for path in volume.bricks[1].glob(".glusterfs/??/??/*")
+               if path.lstat().st_ino == piece.stat().st_ino)
+    piece.unlink()
+    handle.unlink()
+    folder = node.mount(node, "stripe") / ".trashcan/a/b"
+    expect_errno(errno.ENOENT, (folder / piece.name).read_bytes)
+    assert [path.read_bytes() == data for path in folder.iterdir()] == [True]
+    for brick in volume.bricks:
+        assert not list((brick / ".trashcan/a/b").glob("incomplete*")), brick
+
+
 def test_a_brick_accepts_files_as_soon_as_space_beyond_its_reserve_is_free(box):
     store = box.new_store(size_mib=400, kind="xfs")
     volume = Volume.create(box.node(), store=store)

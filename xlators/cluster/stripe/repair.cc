@@ -5,6 +5,8 @@
 // child alone. So a piece whose object still exists on the first child is never removed. It is
 // parked in the root of its own child, which is never listed, and gets its correct name when that
 // name is looked up.
+#include "protocol/brick/salvage_requests.h"
+#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/stripe/stripe.h"
@@ -34,7 +36,16 @@ Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) 
   const Answers<Lookup> answers = group_.wind_all(group_.all(), call, look);
   for (const auto& answer : answers)
     if (!*answer && !is_gone(answer->error())) return std::unexpected(answer->error());
-  const Result<Lookup::Reply>& first = *answers[0];
+  Result<Lookup::Reply> first = *answers[0];
+  TRY(const bool is_incomplete, is_incomplete_in_trash(call, look.loc, answers));
+  if (is_incomplete) {
+    log_.warning("{}: the trash has not kept all pieces of this file, so it is removed",
+                 describe(loc));
+    Unlink remove{.loc = look.loc};
+    remove.xdata.set_int(salvage::repair_key, 1);
+    TRY_VOID(group_.wind(0, call, remove));
+    first = raise(Errno::noent);
+  }
   const bool has_pieces = first && (first->stat.is_regular() || first->stat.is_dir());
   RepairResult repaired{.exists = first.has_value()};
   for (const std::size_t child : others()) {
@@ -46,6 +57,29 @@ Result<Stripe::RepairResult> Stripe::repair(const Call& caller, const Loc& loc) 
     if (has_pieces) TRY_VOID(restore_name(call, look.loc, *first, child));
   }
   return repaired;
+}
+
+/// Whether the name leads to a deleted file of which a brick has not kept its piece. The client
+/// that deletes such a file removes it from the trash, but it can die first. An empty piece must
+/// not take the place of the missing one.
+/// Suspends; cost nothing unless a child lacks the name of a regular file
+Result<bool> Stripe::is_incomplete_in_trash(Call& call, const Loc& loc,
+                                            const Answers<Lookup>& named) {
+  const Result<Lookup::Reply>& first = *named[0];
+  if (!first || !first->stat.is_regular()) return false;
+  const Lookup by_gfid{.loc = Loc::of(inodes().intern(first->stat))};
+  bool lacks_piece = false;
+  for (const std::size_t child : others()) {
+    if (*named[child] && (*named[child])->stat.gfid == first->stat.gfid) continue;
+    TRY(const auto elsewhere, unless_gone(group_.wind(child, call, by_gfid)));
+    lacks_piece |= !elsewhere;
+  }
+  for (InodePtr directory = loc.parent; lacks_piece && !directory->is_root();) {
+    if (directory->gfid() == trash::folder_gfid) return true;
+    TRY(const Loc place, cluster::location_of_directory(group_, call, 0, directory));
+    directory = place.parent;
+  }
+  return false;
 }
 
 /// Gives the object on `child` the name that it has on the first child. If `child` lacks the

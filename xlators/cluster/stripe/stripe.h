@@ -167,6 +167,7 @@ class Stripe final : public EveryFopXlator<Stripe> {
   };
   Result<RepairResult> repair(const Call& call, const Loc& loc);
   Result<Void> sync_first(const Call& call);
+  Result<bool> is_incomplete_in_trash(Call& call, const Loc& loc, const Answers<Lookup>& named);
   Result<Void> restore_name(Call& call, const Loc& loc, const Lookup::Reply& first,
                             std::size_t child);
   Result<Void> remove_stray(const Call& call, const Loc& loc, const Iatt& stat, std::size_t child);
