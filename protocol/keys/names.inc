@@ -22,6 +22,9 @@ ASHLAR_KEY(lookup_keys, xattrs_incomplete, "ashlar.xattrs-incomplete", flag, rep
 /// In a LOOKUP: the caller wants to know if lookups wait for the disk. In the reply: they do.
 ASHLAR_KEY(lookup_keys, disk_wait, "ashlar.disk-wait", flag, both, neutral)
 
+/// In a LOOKUP by name within a brick: the caller does not need the attributes of the directory.
+ASHLAR_KEY(lookup_keys, without_parent, "ashlar.without-parent", flag, process, neutral)
+
 /// A file has one xattr with this prefix for each of its links. The pattern requests all of them.
 ASHLAR_NAME(lookup_keys, gfid2path_prefix, "trusted.gfid2path.", text, stored, neutral)
 ASHLAR_KEY(lookup_keys, all_gfid2path, "trusted.gfid2path.*", any, request, neutral)
@@ -154,6 +157,9 @@ ASHLAR_KEY(name_votes, verdict_key, "ashlar.names.change", number, reply, neutra
 /// From features/name-records to features/trash, with the value 0: the request undoes a change. It
 /// has the text of `change_key`, which name-records removes from the requests of clients.
 ASHLAR_KEY(name_votes, rollback_key, "ashlar.names.change", number, process, neutral)
+/// From features/name-records to storage, in a request that creates an object: a lookup has just
+/// found the name free.
+ASHLAR_KEY(name_votes, was_free_key, "ashlar.names.was-free", flag, process, neutral)
 /// In an error, within replicate or disperse: other clients have aborted the change.
 ASHLAR_KEY(name_votes, overruled_key, "ashlar.names.overruled", number, process, neutral)
 /// In the request that repeats such a change, until it has its Change: the number of aborts.

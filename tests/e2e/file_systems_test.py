@@ -12,16 +12,21 @@ from lib.lagging import frozen
 from lib.shell import run, wait_for, wait_for_daemon
 
 
-def node_on_zfs(box):
-    """Returns the node, and a directory that is first in its daemon's PATH and has the file `commits`."""
+def node_with_library(box, source, file):
+    """Returns the node, and a directory that is first in its daemon's PATH and has `file` for the library."""
     node, folder = box.node(), box.new_store(kind="dir")
-    (folder / "commits").touch()
-    source = Path(__file__).parent.parent / "lib/imitated_zfs.c"
-    run(["gcc", "-shared", "-fPIC", f'-DCOMMITS="{folder}/commits"', "-o", folder / "zfs.so", source])
+    run(["gcc", "-shared", "-fPIC", f'-D{file.upper()}="{folder}/{file}"', "-o", folder / "preload.so",
+         Path(__file__).parent.parent / "lib" / source])
     node.kill_glusterd()
-    node.run(["sh", "-c", 'LD_PRELOAD=$0/zfs.so PATH=$0:$PATH exec "$1" -p /run/glusterd.pid',
+    node.run(["sh", "-c", 'LD_PRELOAD=$0/preload.so PATH=$0:$PATH exec "$1" -p /run/glusterd.pid',
               folder, node.product.program("glusterd")])
     wait_for_daemon("glusterd's answers", lambda: node.gluster("volume", "list", check=False).returncode == 0)
+    return node, folder
+
+
+def node_on_zfs(box):
+    node, folder = node_with_library(box, "imitated_zfs.c", "commits")
+    (folder / "commits").touch()
     return node, folder
 
 
@@ -38,6 +43,15 @@ def test_the_xattrs_of_a_fragment_fit_into_512_bytes(box):
         file.write(b"x" * 8192)
         os.fsync(file.fileno())
     wait_for("single blocks", lambda: all((one / "twelve-bytes").stat().st_blocks == 8 for one in volume.bricks))
+
+
+def test_a_brick_commits_by_itself_if_btrfs_misses_the_request(box):
+    node, folder = node_with_library(box, "lost_btrfs_wakeup.c", "trigger")
+    mount = node.mount(node, DiskVolume.on_disks(node, "single", "btrfs").name)
+    (mount / "directory").mkdir()
+    (folder / "trigger").touch()
+    run(["sync", mount / "directory"])
+    assert not (folder / "trigger").exists()
 
 
 def test_doctor_names_small_inodes(box):

@@ -30,7 +30,9 @@ Loc LocalNames::loc_of(const Name& name) const {
 }
 
 Result<Iatt> LocalNames::look_up(const Name& name) const {
-  TRY(const auto found, unless_gone(send_to(*storage_, Lookup{.loc = loc_of(name)})));
+  Lookup look{.loc = loc_of(name)};
+  look.xdata.set_int(lookup_keys::without_parent, 1);
+  TRY(const auto found, unless_gone(send_to(*storage_, std::move(look))));
   return found ? found->stat : Iatt{};
 }
 

@@ -386,6 +386,8 @@ Result<typename F::Reply> NameRecords::change(const Request& request, F& op) {
   TRY(const RecordPtr record, admit(request, op.xdata, requested_effect(op)));
   if (!record) return next(call, op);
   const Effect& effect = record->undo->effect;
+  if (AnyOf<F, Create, Mknod, Mkdir, Symlink> && effect.before.is_null())
+    op.xdata.set_int(was_free_key, 1);
   const auto save_again = [&]() -> Result<Void> {
     if (!record->undo->deleted_mode) return table_.save_attributes(effect.before);
     TRY(const Iatt file, names_.look_up(effect.name));

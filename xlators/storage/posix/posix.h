@@ -167,9 +167,9 @@ class Target {
   Result<Void> resolve();
   /// As resolve, without the attributes where they are not needed to find it.
   Result<Void> resolve_quickly();
-  /// As resolve, for a directory in which names are to be used.
+  /// As resolve or resolve_quickly, for a directory in which names are to be used.
   /// errors  stale: gone · notdir
-  Result<Void> resolve_parent();
+  Result<Void> resolve_parent(bool with_stat = true);
   /// As resolve, and node() is an open descriptor; of an anonymous fd, opened for read and write.
   Result<Void> resolve_open();
 

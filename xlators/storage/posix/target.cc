@@ -94,13 +94,14 @@ Result<Void> Target::locate(bool with_stat) {
 Result<Void> Target::resolve() { return find(true); }
 Result<Void> Target::resolve_quickly() { return find(false); }
 
-Result<Void> Target::resolve_parent() {
-  Result<Void> found = find(true);
+Result<Void> Target::resolve_parent(bool with_stat) {
+  with_stat |= type_ != S_IFDIR;
+  Result<Void> found = find(with_stat);
   if (!found) {
     if (found.error().code == Errno::noent) found.error().code = Errno::stale;
     return found;
   }
-  if (!is_dir()) return fail(Errno::notdir, posix_.name());
+  if (with_stat && !is_dir()) return fail(Errno::notdir, posix_.name());
   return Void{};
 }
 

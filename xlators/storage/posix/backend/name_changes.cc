@@ -14,6 +14,7 @@
 #include "core/invariant.h"
 #include "core/reached.h"
 #include "core/single_user.h"
+#include "protocol/keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 
 namespace ashlar::posix {
@@ -168,6 +169,11 @@ void NameChanges::recover(const BrickConfig& config) {
   for (const ListedName& move : moves) brick_.cancel_directory_move(move.gfid);
 }
 
+void NameChanges::erase_finished() {
+  const std::lock_guard lock(mutex_);
+  if (file_.is_open() && (taken_ & 1) == 0) erase(0);
+}
+
 void NameChanges::erase(std::size_t slot) const {
   constexpr std::byte no_names{0};
   file_.write(slot * name_slot_bytes, {&no_names, 1});  // otherwise the next start checks the names
@@ -199,15 +205,17 @@ NameChange::NameChange(const Brick& brick, std::initializer_list<Name> names)
         name_changes_path, describe(stored));
 }
 
-NameChange NameChange::of_creation(const Brick& brick, int dirfd, Name name) {
+/// If another request has taken the name since the lookup, its object has a gfid by now.
+NameChange NameChange::of_creation(const Brick& brick, int dirfd, Name name, const Dict& xdata) {
   struct stat st{};
-  name.is_new = Node::of_name(dirfd, name.name).stat(st) == Errno::noent;
+  name.is_new = xdata.contains(name_votes::was_free_key) ||
+                Node::of_name(dirfd, name.name).stat(st) == Errno::noent;
   return NameChange(brick, {name});
 }
 
 NameChange::~NameChange() {
   if (slot_ == NameChanges::slots_max) return;
-  changes_.erase(slot_);
+  if (slot_ != 0) changes_.erase(slot_);  // the next change overwrites the first slot
   const std::lock_guard lock(changes_.mutex_);
   changes_.taken_ &= ~(std::uint64_t{1} << slot_);
 }

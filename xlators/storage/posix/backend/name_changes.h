@@ -24,6 +24,8 @@ class NameChanges {
   /// Opens the record and completes the interrupted changes. A full brick must still start, so
   /// failures are only logged.
   void recover(const BrickConfig& config);
+  /// Erases the names of the last change, unless that is still in progress.
+  void erase_finished();
 
  private:
   friend class NameChange;
@@ -36,9 +38,9 @@ class NameChanges {
   std::uint64_t taken_ = 0;  ///< Has one bit for each slot.
 };
 
-/// Lists names in the record for as long as it exists. If the record cannot be written, the change
+/// Lists names in the record, at least for as long as it exists. If the record cannot be written, the change
 /// proceeds without it, because a full brick must still delete files.
-/// cost  2 syscalls
+/// cost  1 syscall, and 2 if other changes are in progress
 class NameChange {
  public:
   /// A name that the object `gfid` gains or loses.
@@ -50,8 +52,9 @@ class NameChange {
 
   /// Takes up to three names, and skips those with a null gfid.
   NameChange(const Brick& brick, std::initializer_list<Name> names);
-  /// Lists the name of an object that is about to be created in `dirfd`. cost  1 syscall more
-  static NameChange of_creation(const Brick& brick, int dirfd, Name name);
+  /// Lists the name of an object that a request with `xdata` is about to create in `dirfd`.
+  /// cost  1 syscall more, unless the request says that the name was free
+  static NameChange of_creation(const Brick& brick, int dirfd, Name name, const Dict& xdata);
   ~NameChange();
   NameChange(const NameChange&) = delete;
   NameChange& operator=(const NameChange&) = delete;

@@ -196,7 +196,7 @@ Result<Create::Reply> Posix::serve(Call& call, Create& op) {
     const std::uint32_t mode = settings.file_mode(masked(op.mode, op.umask));
     TRY_VOID(check_mode_is_storable(*brick_, log_, mode));
     const auto change =
-        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name}, op.xdata);
     file = Descriptor(::openat(parent.fd(), op.loc.name.c_str(), open_flags, mode));
     if (!file) return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, 0, log_);
@@ -261,7 +261,7 @@ Result<Mkdir::Reply> Posix::serve(Call& call, Mkdir& op) {
                                (owner.has_setgid ? std::uint32_t{S_ISGID} : 0u);
     TRY_VOID(check_mode_is_storable(*brick_, log_, S_IFDIR | mode));
     const auto change =
-        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name}, op.xdata);
     if (::mkdirat(parent.fd(), op.loc.name.c_str(), mode) != 0) return fail(last_errno(), name());
     UndoName undo(parent.fd(), op.loc.name, AT_REMOVEDIR, log_);
     opened = std::make_shared<const Descriptor>(::openat(
@@ -310,7 +310,7 @@ Result<Symlink::Reply> Posix::serve(Call& call, Symlink& op) {
                            .owner = ownership_below(parent.before(), call),
                            .target = op.linkname.c_str()};
     const auto change =
-        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name}, op.xdata);
     if (const Result<Void> named = create_special(creation, parent.fd(), link, made.object); !named)
       return fail(named.error().code, name(), named.error().detail);
     UndoName undo(parent.fd(), op.loc.name, 0, log_);

@@ -111,7 +111,7 @@ Result<Mknod::Reply> Posix::serve(Call& call, Mknod& op) {
       return file ? Errno::ok : last_errno();
     };
     const auto change =
-        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name});
+        NameChange::of_creation(*brick_, parent.fd(), {gfid, parent.gfid(), op.loc.name}, op.xdata);
     const Errno outcome = make_replacing(*brick_, parent.fd(), name_below, op.xdata, make);
     if (outcome != Errno::ok) return fail(outcome, name());
     UndoName undo(parent.fd(), name_below, 0, log_);

@@ -225,8 +225,9 @@ Result<Lookup::Reply> Posix::lookup_named(Call& call, Lookup& op) {
   Lookup::Reply reply;
   Found found;
   auto work = [&]() -> Result<Void> {
-    TRY_VOID(parent.resolve_parent());
-    reply.postparent = parent.iatt();
+    const bool wants_parent = !op.xdata.contains(lookup_keys::without_parent);
+    TRY_VOID(parent.resolve_parent(wants_parent));
+    if (wants_parent) reply.postparent = parent.iatt();
     const Errno outcome = Node::of_name(parent.fd(), op.loc.name).stat(found.st);
     if (outcome == Errno::noent) return std::unexpected(miss(parent.node(), op.xdata, name()));
     if (outcome != Errno::ok) return fail(outcome, name());

@@ -161,7 +161,7 @@ TEST_F(PosixCrashTest, AStartCompletesTheListedChangesOfNames) {
     const auto opened = Brick::open({.directory = brick, .now_s = [] { return 0; }}, log).value();
     const auto creation = [&](const char* name) {
       return NameChange::of_creation(*opened, opened->root(),
-                                     {Gfid::reserved(100), Gfid::root(), name});
+                                     {Gfid::reserved(100), Gfid::root(), name}, {});
     };
     const NameChange link(*opened, {{file, outer, "g"}});
     const NameChange move(*opened, {{outer, Gfid::root(), "b"}, {outer, Gfid::root(), "a"}});
