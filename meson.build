@@ -44,6 +44,11 @@ if get_option('b_sanitize') == 'none'
   # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
   add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
 endif
+# Nothing replaces the functions of our libraries, so calls within one need not be indirect.
+if get_option('optimization') in ['2', '3']
+  add_project_arguments('-fno-semantic-interposition', language: 'cpp')
+  add_project_link_arguments('-Wl,-Bsymbolic-functions', language: 'cpp')
+endif
 # A release is hardened. A build with tests keeps the flags that its compiler cache knows, unless it is that of the
 # packages, whose objects the release check links into the simulators.
 if get_option('optimization') in ['2', '3'] and (not get_option('tests') or get_option('prefix') == '/usr')

@@ -83,10 +83,14 @@ SlabRange slab_range;
 
 }  // namespace
 
-/// Free blocks by power-of-two capacity, from a page to 2 MiB; what is larger is not kept.
+/// Free blocks by power-of-two capacity, from a page to 4 MiB; what is larger is not kept. The
+/// largest blocks receive the writes of streams. They never lie in slabs, and are kept only while
+/// they are in demand.
 struct IoBlockPools {
   static constexpr std::size_t page = 4096;
-  static constexpr std::size_t classes = 10;
+  static constexpr std::size_t classes = 11;
+  static constexpr std::size_t largest = classes - 1;
+  static constexpr std::size_t kept_largest_max = 64 << 20;
   static constexpr std::size_t kept_bytes_max = 8 << 20;  ///< Per class.
   /// Other processes map these blocks too, so releasing and reallocating them costs each of them.
   static constexpr std::size_t kept_in_slabs_max = 32 << 20;
@@ -97,6 +101,9 @@ struct IoBlockPools {
   /// Places in slabs whose memory went back to the system.
   std::array<std::vector<IoBlock*>, classes> emptied;
   bool may_empty = false;  ///< No network card has registered the slabs.
+  std::atomic<bool> keeps_largest = false;
+  bool was_largest_used = false;  ///< Since `largest_due` was set.
+  std::chrono::nanoseconds largest_due{0};
 
   static std::size_t class_of(std::size_t capacity) {
     return static_cast<std::size_t>(std::countr_zero(capacity / page));
@@ -106,7 +113,8 @@ struct IoBlockPools {
     const std::size_t capacity = std::max(page, std::bit_ceil(size));
     if (const std::size_t index = class_of(capacity); index < classes) {
       std::lock_guard lock(mutex);
-      if (free[index].empty() && emptied[index].empty()) cut_chunk(free[index], capacity);
+      if (index != largest && free[index].empty() && emptied[index].empty())
+        cut_chunk(free[index], capacity);
       for (std::vector<IoBlock*>* list : {&free[index], &emptied[index]}) {
         if (list->empty()) continue;
         IoBlock* block = list->back();
@@ -141,6 +149,11 @@ struct IoBlockPools {
       std::lock_guard lock(mutex);
       const bool is_in_slab = slab_range.offset_of(block->data_).has_value();
       const std::size_t kept_bytes = (free[index].size() + 1) * block->capacity_;
+      if (index == largest && kept_bytes <= kept_largest_max) {
+        free[index].push_back(block);
+        keeps_largest = was_largest_used = true;
+        return;
+      }
       const bool fits = kept_bytes <= kept_bytes_max;
       // The kernel would round the length of a smaller block up, and clear its neighbors too.
       const bool has_own_pages = block->capacity_ >= system_page_bytes;
@@ -158,6 +171,25 @@ struct IoBlockPools {
     delete block;
   }
 
+  static void release_all(std::vector<IoBlock*>& heap_blocks) {
+    for (IoBlock* block : heap_blocks) {
+      std::free(block->data_);
+      delete block;
+    }
+    heap_blocks.clear();
+  }
+
+  std::chrono::nanoseconds release_idle(std::chrono::nanoseconds now) {
+    constexpr std::chrono::seconds idle_time(1);
+    if (!keeps_largest.load(std::memory_order_relaxed)) return std::chrono::nanoseconds::max();
+    const std::lock_guard lock(mutex);
+    if (now < largest_due) return largest_due;
+    if (std::exchange(was_largest_used, false)) return largest_due = now + idle_time;
+    release_all(free[largest]);
+    keeps_largest = false;
+    return std::chrono::nanoseconds::max();
+  }
+
   /// Switches to slabs. Blocks from the heap are not reused.
   void use_slabs(SlabRange::Kind kind) {
     std::lock_guard lock(mutex);
@@ -166,13 +198,7 @@ struct IoBlockPools {
     slab_range.reserve(kind);
     if (!slab_range.is_in_use()) return;
     may_empty = slab_range.descriptor() >= 0;
-    for (std::vector<IoBlock*>& list : free) {
-      for (IoBlock* block : list) {
-        std::free(block->data_);
-        delete block;
-      }
-      list.clear();
-    }
+    for (std::vector<IoBlock*>& list : free) release_all(list);
   }
 
   static IoBlockPools& get() {
@@ -213,6 +239,10 @@ IoBuf IoBuf::allocate(std::size_t size) {
   buffer.data_ = buffer.block_->data();
   buffer.size_ = size;
   return buffer;
+}
+
+std::chrono::nanoseconds IoBuf::release_idle_blocks(std::chrono::nanoseconds now) {
+  return IoBlockPools::get().release_idle(now);
 }
 
 IoBuf IoBuf::copy_of(std::span<const std::byte> bytes) {

@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <span>
@@ -46,6 +47,9 @@ class IoBuf {
   IoBuf() = default;
   /// `size` bytes of uninitialised memory, page-aligned.
   static IoBuf allocate(std::size_t size);
+  /// Frees the largest spare blocks if none was needed for a second. Returns the time at which to
+  /// call it again, or the maximum. Any thread.
+  static std::chrono::nanoseconds release_idle_blocks(std::chrono::nanoseconds now);
   static IoBuf copy_of(std::span<const std::byte> bytes);
   static IoBuf copy_of(std::string_view text) { return copy_of(std::as_bytes(std::span(text))); }
   /// All of a block that was lent.

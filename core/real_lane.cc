@@ -4,16 +4,19 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sched.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <ranges>
 
 #include "core/check.h"
 #include "core/exit_cause.h"
+#include "core/iobuf.h"
 #include "core/processor_wait.h"
 #include "core/real_lane_threads.h"
 #include "core/transfer.h"
@@ -96,6 +99,8 @@ RealLane::~RealLane() {
   pool_wakeup_.notify_all();
   for (std::thread& thread : pool_) thread.join();
   for (auto& signal : signals_) event_free(signal->source);
+  if (ends_ != nullptr) event_free(ends_);
+  if (ends_fd_ >= 0) ::close(ends_fd_);
   event_free(timer_);
   event_free(wakeup_);
   event_base_free(base_);
@@ -180,7 +185,7 @@ void RealLane::loop(Runner& runner) {
     if (has_ready()) {
       poll(Nanos(0));
     } else if (busy_poll_finds_nothing()) {
-      poll(next_timer());
+      poll(std::min(next_timer(), IoBuf::release_idle_blocks(now())));
     }
   }
   current_slot() = nullptr;
@@ -203,7 +208,8 @@ bool RealLane::busy_poll_finds_nothing() {
   constexpr Nanos used_by_others = std::chrono::microseconds(40);
   thread_local LostSlices lost_slices;
   Nanos before = now();
-  if (!lost_slices.may_poll(before)) return true;
+  if (!lost_slices.may_poll(before) || before < crowded_until_.load(std::memory_order_relaxed))
+    return true;
   const Nanos end = std::min(before + busy_poll_time_, next_timer());
   do {
     if (!poll_sources()) poll(Nanos(0));
@@ -215,10 +221,21 @@ bool RealLane::busy_poll_finds_nothing() {
     const Nanos after = now();
     const Nanos lost = after - std::exchange(before, after);
     lost_slices.record_yield(lost, after);
+    record_yield(lost > used_by_others, after);
     if (lost > used_by_others) return true;
   } while (before < end);
   empty_polls_ = empty_polls_ < empty_polls_max ? empty_polls_ + 1 : empty_polls_max;
   return true;
+}
+
+/// Polling saves the time that an idle processor needs to wake up. On a busy one it only adds
+/// system calls and context switches, so it pauses if many yields give the processor away.
+void RealLane::record_yield(bool has_lost_processor, Nanos now) {
+  constexpr int weight_of_loss = 4, crowded_from = 12, crowding_max = 16;
+  constexpr Nanos pause = std::chrono::milliseconds(20);
+  crowding_ = std::clamp(crowding_ + (has_lost_processor ? weight_of_loss : -1), 0, crowding_max);
+  if (has_lost_processor && crowding_ >= crowded_from)
+    crowded_until_.store(now + pause, std::memory_order_relaxed);
 }
 
 bool RealLane::add_polled_source(PolledSource& source) {
@@ -423,20 +440,22 @@ namespace {
 
 /// How often the standby checks whether a lane is blocked. Each check wakes a thread and takes some
 /// microseconds of processor time from fops. Calls that wait for a disk come in bursts, so checks
-/// are frequent only right after such a call.
+/// are frequent only right after such a call. They are rarest while they would preempt other work.
 class TakeoverCheckRate {
  public:
-  Nanos interval() const {
-    const bool was_stuck_lately = Clock::now().time_since_epoch().count() < lately_until_.load();
-    return was_stuck_lately ? RealLane::takeover_after : 5 * RealLane::takeover_after;
+  Nanos interval(Nanos now, Nanos crowded_until) const {
+    constexpr Nanos burst_time = std::chrono::milliseconds(50);
+    constexpr Nanos stall_memory = std::chrono::seconds(1);
+    constexpr Nanos crowd_memory = std::chrono::milliseconds(100);
+    const Nanos since_stall = now - stuck_at_.load();
+    if (since_stall < burst_time) return RealLane::takeover_after;
+    const bool is_rare = since_stall > stall_memory && now < crowded_until + crowd_memory;
+    return (is_rare ? 25 : 5) * RealLane::takeover_after;
   }
-  void was_stuck() {
-    lately_until_ = (Clock::now() + std::chrono::milliseconds(50)).time_since_epoch().count();
-  }
+  void was_stuck(Nanos now) { stuck_at_ = now; }
 
  private:
-  using Clock = std::chrono::steady_clock;
-  std::atomic<Clock::rep> lately_until_{0};
+  std::atomic<Nanos> stuck_at_{Nanos(0)};
 };
 TakeoverCheckRate takeover_check_rate;  // of all lanes of the process: they share the disks
 
@@ -461,14 +480,14 @@ bool RealLane::watch(std::unique_lock<std::mutex>& lock) {
     }
     const pid_t runner = runner_ ? runner_->thread : 0;
     lock.unlock();
-    std::this_thread::sleep_for(takeover_check_rate.interval());
+    std::this_thread::sleep_for(takeover_check_rate.interval(now(), crowded_until_.load()));
     std::uint64_t now_in = brief_.load();
     const bool is_stuck = now_in != 0 && now_in == seen;
     stuck_rounds = is_stuck ? stuck_rounds + 1 : 0;
     const bool may_take = is_stuck && (stuck_rounds > runnable_rounds_max || is_asleep(runner));
     lock.lock();
     if (may_take && brief_.compare_exchange_strong(now_in, 0)) {
-      takeover_check_rate.was_stuck();
+      takeover_check_rate.was_stuck(now());
       return true;
     }
     const std::uint64_t calls = std::atomic_ref(brief_count_).load(std::memory_order_relaxed);
@@ -498,6 +517,32 @@ Result<Void> RealLane::on_signal(int signal, std::function<void()> handler) {
   return Void{};
 }
 
+/// Returns false if the kernel has no resources for that.
+bool RealLane::report_end(FdWatch& watch, int fd) {
+  if (ends_fd_ < 0) {
+    ends_fd_ = ::epoll_create1(EPOLL_CLOEXEC);
+    if (ends_fd_ < 0) return false;
+    ends_ = event_new(
+        base_, ends_fd_, EV_READ | EV_PERSIST,
+        [](evutil_socket_t, short, void* lane) { static_cast<RealLane*>(lane)->wake_ended(); },
+        this);
+    check(ends_ != nullptr && event_add(ends_, nullptr) == 0, "an epoll instance can be watched");
+  }
+  epoll_event wanted{.events = EPOLLRDHUP, .data = {.ptr = &watch}};  // errors are always reported
+  return ::epoll_ctl(ends_fd_, EPOLL_CTL_ADD, fd, &wanted) == 0;
+}
+
+void RealLane::wake_ended() {
+  std::array<epoll_event, 32> ended{};
+  const int count = ::epoll_wait(ends_fd_, ended.data(), ended.size(), 0);
+  for (const epoll_event& one : ended | std::views::take(std::max(count, 0))) {
+    auto& watch = *static_cast<FdWatch*>(one.data.ptr);
+    watch.stop_watching_for_end();
+    watch.readable_ = true;
+    watch.wake_readers();
+  }
+}
+
 FdWatch::FdWatch(RealLane& lane, int fd, Trigger trigger) : lane_(lane) {
   const int trigger_flag = trigger == Trigger::edge ? EV_ET : 0;
   event_ = event_new(
@@ -511,7 +556,16 @@ FdWatch::FdWatch(RealLane& lane, int fd, Trigger trigger) : lane_(lane) {
   check(event_ && event_add(event_, nullptr) == 0, "the descriptor can be watched");
 }
 
+void FdWatch::watch_for_end() { may_have_ended_ = !lane_.report_end(*this, event_get_fd(event_)); }
+
+void FdWatch::stop_watching_for_end() {
+  if (std::exchange(may_have_ended_, true)) return;
+  check(::epoll_ctl(lane_.ends_fd_, EPOLL_CTL_DEL, event_get_fd(event_), nullptr) == 0,
+        "a socket stays open while it is watched");
+}
+
 FdWatch::~FdWatch() {
+  stop_watching_for_end();
   event_free(event_);
   if (writable_event_) event_free(writable_event_);
 }

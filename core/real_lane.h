@@ -36,6 +36,8 @@ class PolledSource {
   bool is_used_ = false;
 };
 
+class FdWatch;
+
 /// A lane on the real host: libevent for descriptors, signals and timers, and a thread pool for
 /// blocking calls.
 ///
@@ -48,7 +50,7 @@ class PolledSource {
 /// polls. Waking a sleeping thread takes 20 to 50 µs on a virtual machine, longer than a brick
 /// needs for most replies. The lane backs off when polling rarely finds work. A brick polls only
 /// for `server_busy_poll_time`, because it cannot know whether a request will come, and its clients
-/// need the processors too.
+/// need the processors too. While other threads keep using its processor, a lane does not poll.
 ///
 /// A lent lane (lend()) is run by the application's threads while they wait for their calls. The
 /// thread in run() sleeps meanwhile. It resumes when a call is left with no thread waiting on the
@@ -142,6 +144,7 @@ class RealLane final : public Lane {
   void loop(Runner& runner);
   void poll(Nanos until);
   bool busy_poll_finds_nothing();
+  void record_yield(bool has_lost_processor, Nanos now);
   bool poll_sources();
   bool may_sleep();
   bool visit(Task& work, const std::atomic<std::uint32_t>* is_done);
@@ -156,6 +159,8 @@ class RealLane final : public Lane {
   void stand_by();
   bool watch(std::unique_lock<std::mutex>& lock);
   void add_standby_locked();
+  bool report_end(FdWatch& watch, int fd);
+  void wake_ended();
 
   event_base* base_;
   event* wakeup_ = nullptr;
@@ -168,6 +173,12 @@ class RealLane final : public Lane {
   Nanos busy_poll_time_ = busy_poll_time;
   bool keeps_transfers_when_busy_ = false;
   int empty_polls_ = 0;  // since the last poll that found work
+  int crowding_ = 0;     // rises when a yield gives the processor away, and falls when it does not
+  std::atomic<Nanos> crowded_until_{Nanos(0)};
+  /// An epoll instance for FdWatch::watch_for_end(), and its event. Libevent reports an error of a
+  /// socket like new data.
+  int ends_fd_ = -1;
+  event* ends_ = nullptr;
   std::vector<PolledSource*> polled_sources_;
   Runner* runner_ = nullptr;
 
@@ -231,13 +242,21 @@ class FdWatch {
   bool has_news() { return std::exchange(readable_, false); }
   /// Suspends until has_news() would return true, or until wake_readers().
   Wake wait_news() { return readable_ ? Wake::signaled : readers_.wait(); }
+  /// Makes may_have_ended() exact for a connected socket. Otherwise it always returns true.
+  void watch_for_end();
+  /// Whether a read may find an error or the end of the stream. The change to true wakes the reader.
+  bool may_have_ended() const { return may_have_ended_; }
 
  private:
+  friend class RealLane;
+  void stop_watching_for_end();
+
   RealLane& lane_;
   event* event_;
   /// Armed only while a writer waits, because a unix socket fires each time its peer has read data.
   event* writable_event_ = nullptr;
   bool readable_ = true;
+  bool may_have_ended_ = true;
   WaitQueue readers_;
   WaitQueue writers_;
 };

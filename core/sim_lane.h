@@ -27,6 +27,8 @@ class SimLane final : public Lane {
   /// What boot_id() in core/process.h returns on this lane.
   const std::string& boot_id() const { return boot_id_; }
   void set_boot_id(std::string id) { boot_id_ = std::move(id); }
+  bool is_short_of_processors() override { return is_short_of_processors_; }
+  void set_short_of_processors(bool is_short) { is_short_of_processors_ = is_short; }
   std::uint64_t random() override { return random_.next(); }
   /// Runs the work at once, between two random delays of virtual time.
   void run_offloaded(Priority priority, Task& work) override;
@@ -56,6 +58,7 @@ class SimLane final : public Lane {
   std::uint64_t trace_hash_ = 0;
   std::uint64_t switches_ = 0;
   std::multimap<std::uint64_t, Task> due_at_switch_;
+  bool is_short_of_processors_ = false;
   bool stop_ = false;
 };
 

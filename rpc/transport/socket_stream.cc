@@ -47,6 +47,8 @@ SocketStream::SocketStream(RealLane& lane, Descriptor socket, PeerAddress peer, 
       line_(std::make_unique<Line>(lane, std::move(socket))) {
   peer_ = std::move(peer);
   if (is_outgoing_tcp()) set_reset_on_close(first_fd_, true);
+  // A read from a unix socket can also be short because the next bytes carry ancillary data.
+  if (!peer_.host.empty()) line_->watch.watch_for_end();
 }
 
 /// An owner that has not called shut_down() expects its last message to be delivered.
@@ -58,9 +60,13 @@ Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
   std::size_t asked = 0;
   for (const iovec& piece : into) asked += piece.iov_len;
   // After a short read the socket has no more data, but it may hold the end of the stream or an
-  // error that came with the last bytes, and epoll does not report that again. One more read finds
-  // out. It comes after the messages just received have been handled, so that it delays none.
-  if (std::exchange(was_read_short_, false)) this_fiber::yield();
+  // error that came with the last bytes, and epoll does not report that again. Unless the watch can
+  // rule that out, one more read does, after the messages just received have been handled.
+  if (std::exchange(was_read_short_, false)) {
+    this_fiber::yield();
+    if (!line_->watch.may_have_ended() && line_->watch.wait_readable() == Wake::canceled)
+      return fail(Errno::canceled, "transport");
+  }
   for (;;) {
     if (rings_) return rings_->receive(into);
     Line& line = *line_;
@@ -79,6 +85,7 @@ Result<std::size_t> SocketStream::receive(std::span<const iovec> into) {
 
 Result<std::string> SocketStream::peek() {
   std::string bytes(4096, '\0');
+  was_read_short_ = false;  // the next read must not wait for the event that this call consumes
   for (;;) {
     line_->watch.has_news();
     const ssize_t got = ::recv(first_fd_, bytes.data(), bytes.size(), MSG_PEEK | MSG_DONTWAIT);

@@ -93,6 +93,7 @@ Outcome run(const Plan& plan, XlatorLoader& loader) {
   Streams streams(plan.seed, plan.schedule);
   Selection selection(streams.swarm, plan.skipped);
   SimLane lane(streams.product, streams.scheduler);
+  lane.set_short_of_processors(plan.seed % 3 == 0);
   Trace trace(lane, plan.is_detailed);
   Cluster cluster(lane, plan.shape, streams, selection, trace, loader);
   if (!cluster.can_run()) return {.can_run = false};

@@ -61,5 +61,17 @@ TEST(IoBufOnLargePages, BuffersOfAWholePageAreStillGivenBack) {
   EXPECT_GT(removals, before);
 }
 
+TEST(IoBufPools, TheLargestBlocksAreKeptUntilTheyAreIdle) {
+  using namespace std::chrono_literals;
+  constexpr std::size_t bytes = 3 << 20;
+  constexpr auto nothing_kept = std::chrono::nanoseconds::max();
+  EXPECT_EQ(IoBuf::release_idle_blocks(10s), nothing_kept);
+  IoBuf::allocate(bytes).data()[bytes - 1] = std::byte{7};
+  EXPECT_EQ(IoBuf::release_idle_blocks(10s), 11s);
+  EXPECT_EQ(IoBuf::allocate(bytes).data()[bytes - 1], std::byte{7});
+  EXPECT_EQ(IoBuf::release_idle_blocks(11s), 12s);
+  EXPECT_EQ(IoBuf::release_idle_blocks(12s), nothing_kept);
+}
+
 }  // namespace
 }  // namespace ashlar
