@@ -27,7 +27,8 @@ constexpr std::uint32_t memory_reads_min = 16;
 /// One read and its requests. Races are reused, so a read allocates nothing here.
 struct HedgedReads::Race {
   Call call;
-  Read op;  ///< Without an fd.
+  Read op;                      ///< Without an fd.
+  const Inode* file = nullptr;  ///< Is only compared.
   std::vector<FdPtr> fds;
   Answers<Read> answers;
   ChildSet first, asked;
@@ -39,6 +40,11 @@ struct HedgedReads::Race {
   std::uint32_t users = 0;  ///< The caller and the running requests.
   Condition changed;
 
+  /// Whether this read, which still has its caller, continues the other one on the same children.
+  bool follows(const Race& other) const {
+    return has_caller && file == other.file && first == other.first && other.op.size > 0 &&
+           op.offset == other.op.offset + other.op.size;
+  }
   bool is_won() const { return replied.size() >= first.size(); }
   bool is_decided() const { return is_won() || awaited.empty(); }
 };
@@ -105,6 +111,7 @@ HedgedReads::Race& HedgedReads::run(const Call& call, const Read& op, const Plan
   race.call = call;
   race.op = op;
   race.op.fd = FdPtr();
+  race.file = op.fd->inode().get();
   race.fds.resize(group_.size());
   race.answers.resize(group_.size());
   race.first = race.awaited = plan.first;
@@ -123,6 +130,8 @@ HedgedReads::Race& HedgedReads::run(const Call& call, const Read& op, const Plan
   --callers_;
   race.has_caller = false;
   race.due = never;
+  for (const std::unique_ptr<Race>& next : races_)
+    if (next->follows(race)) next->due = std::max(next->due, group_.lane().now() + next->delay);
   for (const std::size_t child : race.first & race.awaited) {
     if (!race.is_won())
       race.answers[child].emplace(group_.raise(Errno::canceled));
@@ -162,7 +171,7 @@ void HedgedReads::probe(Race& race, const Read& op, const Plan& plan) {
 void HedgedReads::hedge(Race& race, const Read& op, const Plan& plan) {
   race.due = group_.lane().now() + race.delay;
   const bool awaits_slow = !(race.awaited & slow_).empty();
-  if (!awaits_slow && is_limited(race.call)) return;
+  if (!awaits_slow && (is_limited(race.call) || is_behind_another(race))) return;
   std::size_t missing = race.first.size() - race.replied.size();
   const ChildSet spares = (plan.spares & plan.good_now()) - race.asked;
   for (const std::size_t child : prefer_fast(spares, 1)) {
@@ -175,6 +184,14 @@ void HedgedReads::hedge(Race& race, const Read& op, const Plan& plan) {
     --missing;
     ++hedges_;
   }
+}
+
+/// A disk delivers the blocks of a stream one after another, so the delay of read-ahead counts from
+/// the reply to the preceding block.
+bool HedgedReads::is_behind_another(const Race& race) const {
+  return std::ranges::any_of(races_, [&](const std::unique_ptr<Race>& other) {
+    return other->has_caller && race.follows(*other);
+  });
 }
 
 bool HedgedReads::is_limited(const Call& call) {

@@ -89,6 +89,7 @@ class HedgedReads {
   void record_probe(std::size_t child, bool is_timely);
   void probe(Race& race, const Read& op, const Plan& plan);
   void hedge(Race& race, const Read& op, const Plan& plan);
+  bool is_behind_another(const Race& race) const;
   void record_loss(std::size_t child);
   bool is_limited(const Call& call);
   void wake_when_due();

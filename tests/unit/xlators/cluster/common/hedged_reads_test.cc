@@ -188,5 +188,27 @@ TEST_F(HedgedReadsTest, WaitsWhenSwitchedOff) {
       {{"ashlar.hedged-reads", "off"}});
 }
 
+TEST_F(HedgedReadsTest, ReadAheadThatQueuesOnADiskIsNotLate) {
+  on_both_types([](SimGroup& group, HedgingReader& reader) {
+    constexpr std::uint32_t block_bytes = 2048;  // a stripe
+    constexpr int blocks = 12;
+    ASSERT_TRUE(reader.client.write(reader.fd, 0, std::string(blocks * block_bytes, 'a')));
+    reader.read(1);
+    std::ranges::fill(reader.reads, 0);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      SimGroup::gate(*reader.graph, brick).on_bytes = [](auto, std::uint64_t offset, auto size) {
+        this_fiber::sleep_for(5ms * static_cast<int>(offset / size + 1));
+        return Errno::ok;
+      };
+    std::vector<std::uint32_t> numbers(blocks);
+    std::iota(numbers.begin(), numbers.end(), 0);
+    for (const auto& block : parallel(numbers, [&](std::uint32_t number) {
+           return reader.client.read(reader.fd, number * block_bytes, block_bytes);
+         }))
+      EXPECT_EQ(block.value_or(""), std::string(block_bytes, 'a'));
+    EXPECT_EQ(reader.total_reads(), group.is_dispersed() ? 4 * blocks : blocks);
+  });
+}
+
 }  // namespace
 }  // namespace ashlar
