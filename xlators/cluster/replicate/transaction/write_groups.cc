@@ -17,6 +17,8 @@ namespace {
 /// A brick serves a group of this size on its lane, and larger writes gain little.
 constexpr std::size_t group_bytes_max = 256 << 10, write_bytes_max = 64 << 10;
 constexpr std::size_t group_writes_max = 32;
+/// So many requests keep the bricks busy, and a write waits for about a quarter of a round trip.
+constexpr std::ptrdiff_t requests_max = 4;
 
 Overwrites& overwrites_of(const Group& group, Inode& file) {
   return file.slots()
@@ -59,20 +61,41 @@ Answers<Write> WriteGroups::send(Call& call, const Write& op, ChildSet targets,
     return *std::move(own.answers);
   }
   Batch batch{.held = held, .targets = targets, .members = {&own}, .bytes = op.data.size()};
+  gather(batch);
+  under_way_.push_back(&held);
+  if (batch.members.size() == 1)
+    own.answers = group_.wind_all(targets & held.members(), call, op);
+  else
+    send_batch(batch);
+  under_way_.erase(std::ranges::find(under_way_, &held));
+  may_send_.notify_all();
+  return *std::move(own.answers);
+}
+
+/// Lets other writes join the batch. A program that shares its processor with the client submits
+/// one write each time it runs, so that no two writes would ever be ready together. Suspends.
+void WriteGroups::gather(Batch& batch) {
   open_.push_back(&batch);
   this_fiber::yield();
+  const auto may_send = [&] {
+    return syncs_waiting_ > 0 || std::ranges::count(under_way_, &batch.held) < requests_max;
+  };
+  if (!may_send() && group_.lane().is_short_of_processors()) {
+    reached("replicate: writes gather until an earlier one is answered");
+    may_send_.wait_until(may_send);
+  }
   std::erase(open_, &batch);
   closed_.notify_all();
-  if (batch.members.size() == 1) return group_.wind_all(targets & held.members(), call, op);
-  send_batch(batch);
-  return *std::move(own.answers);
 }
 
 void WriteGroups::await_sent(const HeldLock& held) {
   const Shield shield;
+  ++syncs_waiting_;
+  may_send_.notify_all();
   closed_.wait_until([&] {
     return std::ranges::none_of(open_, [&](const Batch* batch) { return &batch->held == &held; });
   });
+  --syncs_waiting_;
 }
 
 bool WriteGroups::may_be_grouped(const Call& call, const Write& op, ChildSet targets,

@@ -12,8 +12,9 @@ namespace ashlar::replicate {
 /// Groups the requests of writes, and nothing else: each write keeps its own transaction, which
 /// evaluates the answers and blames the children as usual.
 ///
-/// Promise  a write waits only for the fibers that are ready to run. Each answer is one that the
-///          child could have given to that write alone.
+/// Promise  a write waits for the fibers that are ready to run and, while the host is short of
+///          processors, for a reply to an earlier write. Each answer is one that the child could
+///          have given to that write alone.
 class WriteGroups {
  public:
   explicit WriteGroups(Group& group) : group_(group) {}
@@ -48,11 +49,14 @@ class WriteGroups {
   bool may_be_grouped(const Call& call, const Write& op, ChildSet targets,
                       const HeldLock& held) const;
   Batch* find_batch(const Member& write, ChildSet targets, const HeldLock& held) const;
+  void gather(Batch& batch);
   void send_batch(const Batch& batch);
 
   Group& group_;
-  std::vector<Batch*> open_;  // the batches that take further writes
-  Condition closed_;
+  std::vector<Batch*> open_;                // the batches that take further writes
+  std::vector<const HeldLock*> under_way_;  // the lock of each batch that awaits its replies
+  std::size_t syncs_waiting_ = 0;
+  Condition closed_, may_send_;
 };
 
 }  // namespace ashlar::replicate

@@ -195,5 +195,27 @@ TEST_F(WriteGroupsTest, ABrickThatHasRestartedMustInviteGroupsAgain) {
   }));
 }
 
+TEST_F(WriteGroupsTest, WritesGatherBehindFourRequestsOnlyIfProcessorsAreShort) {
+  using namespace std::chrono_literals;
+  for (const bool is_short : {false, true}) {
+    REQUIRE_BRICKS(simulate(9, {}, [&](SimGroup& group) {
+      Overwriter writer(group);
+      static_cast<SimLane&>(Lane::current()).set_short_of_processors(is_short);
+      writer.gate(0).seen.clear();
+      writer.gate(0).before = [](std::string_view) {
+        this_fiber::sleep_for(100ms);
+        return Errno::ok;
+      };
+      parallel(std::vector<std::size_t>{0, 1, 2, 3, 4, 5, 6, 7}, [&](std::size_t block) {
+        this_fiber::sleep_for(5ms * static_cast<int>(block));
+        EXPECT_TRUE(writer.write({block}).empty());
+        return Void{};
+      });
+      EXPECT_EQ(std::ranges::count(writer.gate(0).seen, Write::name), is_short ? 5 : 8);
+      writer.expect_equal_replicas();
+    }));
+  }
+}
+
 }  // namespace
 }  // namespace ashlar
