@@ -117,7 +117,7 @@ Result<Void> Disperse::sync_for_close(Call& call, const FdPtr& fd) {
   return std::unexpected(synced.error());
 }
 
-/// Closes the eager lock, which is then released in the background.
+/// The eager lock is then released in the background.
 /// cost  1 round trip, and that of sync_for_close(). Suspends.
 Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   if (!op.fd) return raise(Errno::badf);
@@ -125,7 +125,7 @@ Result<Flush::Reply> Disperse::fop(Call& call, Flush& op) {
   const Result<Void> synced = sync_for_close(call, fd);
   if (const HeldLockPtr current = locks_.current(*fd->inode())) {
     TRY_VOID(current->store_size());
-    current->file_flushed(lane().now());
+    locks_.file_flushed(*current);
   }
   const auto turn = posix_locks_.begin_flush(call, op);
   Result<Flush::Reply> reply = on_open_children(call, op);  // releases the POSIX locks in any case

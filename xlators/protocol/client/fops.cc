@@ -190,7 +190,8 @@ Result<Fsync::Reply> ProtocolClient::dispatch(Call& call, Fsync& op) {
 }
 
 Result<Lk::Reply> ProtocolClient::dispatch(Call& call, Lk& op) {
-  if (op.flock.type != Flock::unlock) record_lock_request(*op.fd);
+  const bool is_query = op.cmd == LockCmd::getlk && probe_kind(op) == LockProbe::none;
+  if (op.flock.type != Flock::unlock && !is_query) record_lock_request(*op.fd);
   if (probe_kind(op) != LockProbe::keep_open) return deliver(call, op);
   if (RemoteFd* known = remote(*op.fd)) known->stays_open = true;
   return Lk::Reply{.flock = whole_file_unlock};

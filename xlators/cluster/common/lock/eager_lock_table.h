@@ -195,6 +195,25 @@ class EagerLockTable {
     if (directory.gfid() == newest_directory_) empty_directories_ = 0;
   }
 
+  /// Is called at the close of a file that must be synced before its unlock. The first file of a
+  /// series is synced at once. The others wait for each other, because concurrent syncs share the
+  /// flushes of a disk. Returns true if the lock stays open until then.
+  bool defer_sync(Lock& lock) {
+    constexpr Nanos pause_max = std::chrono::milliseconds(250);
+    constexpr Nanos gathering_time = std::chrono::milliseconds(900);
+    constexpr std::size_t files_max = 40;  // more syncs would keep a brick's other changes waiting
+    const Nanos now = children_.lane().now();
+    if (now >= shared_sync_at_ || shared_sync_files_ == files_max) {
+      shared_sync_at_ = now < shared_sync_at_ + pause_max ? now + gathering_time : now;
+      shared_sync_files_ = 0;
+    }
+    ++shared_sync_files_;
+    if (shared_sync_at_ <= now) return false;
+    lock.closes_at = std::min(lock.closes_at, shared_sync_at_);
+    lock.changed.notify_all();
+    return true;
+  }
+
   /// Called when another client waits for the entry's lock. Closes the lock at once, or at the end
   /// of a turn. Does not suspend.
   void hand_over(Entry& entry) {
@@ -290,6 +309,8 @@ class EagerLockTable {
   static constexpr int empty_directories_max = 3;
   Gfid newest_directory_;
   int empty_directories_ = 0;
+  Nanos shared_sync_at_{0};            ///< The time that defer_sync() has given to the last file.
+  std::size_t shared_sync_files_ = 0;  ///< How many files have got that time.
   Condition released_;
 };
 

@@ -533,8 +533,7 @@ Result<Void> HeldLock::store_size() {
 void HeldLock::end() {
   invariant(users == 0, "a lock is released only after its last fop");
   Shield shield;
-  // Bricks can drop their undo logs only when a later state is durable.
-  if (has_undo_log_ && !is_in_doubt_ && !sync_internally()) is_in_doubt_ = true;
+  if (needs_sync() && !sync_internally()) is_in_doubt_ = true;
   if (!store_size()) is_in_doubt_ = true;
   const bool may_clear_dirty = is_complete() && !is_in_doubt_ && !dirty_added_.is_zero();
   if (may_clear_dirty || leaves_records_) {

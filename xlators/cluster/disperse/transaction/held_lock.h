@@ -84,6 +84,9 @@ class HeldLock : public SharedLock {
   Result<Void> end_healed(const Counters& kinds);
   /// Whether a write or another change under this lock has left undo records on the bricks.
   bool has_changes() const { return leaves_records_; }
+  /// Whether end() begins with a sync. Bricks can drop their undo logs only when a later state is
+  /// durable.
+  bool needs_sync() const { return has_undo_log_ && !is_in_doubt_; }
 
   /// Whether the lock is on a regular file, and no write has used it.
   bool is_for_reading() const { return !is_dir() && dirty_added_.data == 0 && !leaves_records_; }

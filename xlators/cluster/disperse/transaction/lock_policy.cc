@@ -164,6 +164,16 @@ void EagerLocks::on_contention(const Gfid& gfid) {
   hand_over(state);
 }
 
+/// With a brick missing, a power loss of fewer servers would roll the closed file back.
+void EagerLocks::file_flushed(HeldLock& held) {
+  if (held.needs_sync() && held.members() == group_.all() &&
+      !good_bricks_.state(*held.inode()).is_contended && defer_sync(held)) {
+    reached("disperse: closed files are synced together");
+    return;
+  }
+  held.file_flushed(group_.lane().now());
+}
+
 void EagerLocks::close(Inode& inode) {
   const auto* state = inode.slots().get<InodeState>(group_.index());
   if (state && state->held) state->held->close();

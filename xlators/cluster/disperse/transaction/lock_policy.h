@@ -74,6 +74,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
 
   /// Called when a brick reports that another client waits for the lock.
   void on_contention(const Gfid& gfid);
+  /// Called when a program closes the file. Closes the lock, at once or with those of other files.
+  void file_flushed(HeldLock& held);
   void close(Inode& inode);
   /// As close(), and suspends until that lock has been released.
   void close_and_wait(Inode& inode);

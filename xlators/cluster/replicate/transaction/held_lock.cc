@@ -79,6 +79,7 @@ void HeldLock::adopt_created(const Answers<Create>& answers) {
     pre_op_replies_[child].emplace();  // a new file has no blame yet
   }
   dirty_on_ = locked_;
+  is_from_creation = true;
   began_at_ = last_use = group_.lane().now();
 }
 

@@ -71,6 +71,8 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
   }
   if (type == ChangeType::data && lockee.fd && is_opened_to_write(lockee.fd->flags()))
     writes_opened_files_ = true;
+  if (type == ChangeType::metadata && !caller.is_internal() && is_new_and_open(*lockee.inode))
+    sets_new_attributes_ = true;
   if (!held) {
     lock_state.order.leave(ref.place);
     return std::unexpected(held.error());
@@ -319,6 +321,12 @@ HeldLockPtr EagerLocks::find_open(Inode& inode, ChangeType type) const {
                                                                       : HeldLockPtr();
 }
 
+/// Whether this client has created the file, and its program has not closed it yet.
+bool EagerLocks::is_new_and_open(Inode& file) const {
+  const HeldLockPtr data = find_open(file, ChangeType::data);
+  return data && data->is_from_creation && data->closes_at == never;
+}
+
 void EagerLocks::back_off(LockState& lock_state, ChangeType type) {
   lock_state.backoff = std::clamp(lock_state.backoff * 2, backoff_min, backoff_max);
   lock_state.eager_after = group_.lane().now() + lock_state.backoff;
@@ -370,21 +378,6 @@ void EagerLocks::close(Inode& inode, ChangeType type) {
   if (lock_state && lock_state->held && lock_state->held->is_ready) lock_state->held->close();
 }
 
-/// Returns when to sync a file that has just been closed. The first file of a series is synced at
-/// once. The others wait for each other, because concurrent syncs share the flushes of a disk.
-Nanos EagerLocks::next_shared_sync() {
-  constexpr Nanos pause_max = std::chrono::milliseconds(250);
-  constexpr Nanos gathering_time = std::chrono::milliseconds(900);
-  constexpr std::size_t files_max = 40;  // more syncs would keep a brick's other changes waiting
-  const Nanos now = group_.lane().now();
-  if (now >= shared_sync_at_ || shared_sync_files_ == files_max) {
-    shared_sync_at_ = now < shared_sync_at_ + pause_max ? now + gathering_time : now;
-    shared_sync_files_ = 0;
-  }
-  ++shared_sync_files_;
-  return shared_sync_at_;
-}
-
 void EagerLocks::file_flushed(Inode& file) {
   const HeldLockPtr data = find_open(file, ChangeType::data);
   if (!data) return close(file, ChangeType::data);
@@ -401,11 +394,8 @@ void EagerLocks::file_flushed(Inode& file) {
       attributes && attributes->is_from_creation)
     data->end_together_with(attributes);
   const Nanos now = group_.lane().now();
-  const bool may_wait = data->needs_sync() && now >= lock_state.eager_after;
-  if (const Nanos due = may_wait ? next_shared_sync() : Nanos(0); due > group_.lane().now()) {
+  if (data->needs_sync() && now >= lock_state.eager_after && defer_sync(*data)) {
     reached("replicate: closed files are synced together");
-    data->closes_at = std::min(data->closes_at, due);
-    data->changed.notify_all();
     return;
   }
   data->file_flushed(now);

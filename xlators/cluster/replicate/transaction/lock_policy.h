@@ -110,7 +110,7 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   Nanos expiry(const HeldLock& held) const override;
   void on_released(HeldLock& held) override;
   HeldLockPtr request_first(Dict& xdata, ChildSet targets, const Call& caller, ChangeType type);
-  Nanos next_shared_sync();
+  bool is_new_and_open(Inode& file) const;
   void back_off(LockState& lock_state, ChangeType type);
   BrickLock make_lock(const Lockee& lockee, const Call& caller, bool is_eager) const;
   Result<HeldLockPtr> begin_single(LockState& lock_state, const Lockee& lockee, const Call& caller);
@@ -120,11 +120,9 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
   Group& group_;
   GoodReplicas& replicas_;
   Nanos last_entry_lock_{0}, last_rmdir_{0};
-  Nanos shared_sync_at_{0};            ///< The last result of next_shared_sync().
-  std::size_t shared_sync_files_ = 0;  ///< How many files have got that time.
-  Nanos uncontended_after_{0};         ///< Until then, other clients may want the directories too.
+  Nanos uncontended_after_{0};       ///< Until then, other clients may want the directories too.
   bool writes_opened_files_ = true;  ///< No lock of an open has stayed unused since the last write.
-  bool sets_new_attributes_ = false;  ///< Recent new files got attributes with their data.
+  bool sets_new_attributes_ = false;  ///< Recent new files got attributes before their close.
 };
 
 }  // namespace ashlar::replicate

@@ -196,5 +196,35 @@ TEST_F(FewMessagesTest, NoReplyShowsTheModeOfTwoWrongFragments) {
   }));
 }
 
+TEST_F(FewMessagesTest, ASeriesOfOverwrittenFilesIsSyncedTogether) {
+  REQUIRE_BRICKS(simulate(1, any_four_of_six, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    const std::vector<std::string> names = {"a", "b", "c", "d"};
+    for (const std::string& name : names) {
+      make_file(client, name, "old content");
+      ASSERT_TRUE(client.send(Fsync{.fd = open_file(client, name)}));
+    }
+    this_fiber::sleep_for(3s);
+    take_seen(*graph);
+    const auto syncs = [&] { return std::ranges::count(SimGroup::gate(*graph, 0).seen, "fsync"); };
+    for (const std::string& name : names) {
+      const FdPtr fd = open_file(client, name);
+      ASSERT_TRUE(client.write(fd, 0, "new") && client.send(Flush{.fd = fd}));
+    }
+    this_fiber::sleep_for(100ms);
+    EXPECT_EQ(syncs(), 1);
+    const auto other_graph = group.start_client();
+    this_fiber::sleep_for(100ms);
+    EXPECT_EQ(GroupClient(*other_graph, 2).content("b").value_or(""), "new content");
+    EXPECT_EQ(syncs(), 2);
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(syncs(), 4);
+    other_graph->stop();
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -314,5 +314,28 @@ TEST_F(FewMessagesTest, OfALargeFileOnlyWhatDiffersIsCopied) {
   }));
 }
 
+TEST_F(FewMessagesTest, NewFilesThatGetXattrsComeWithThatLockToo) {
+  REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    get_acquainted(client);
+    for (const std::string name : {"a", "b", "c"}) {
+      const FdPtr fd = client.create(name).value().fd;
+      this_fiber::sleep_for(10ms);
+      take_seen(*graph);
+      Fsetxattr set{.fd = fd};
+      set.dict.set_text(DictKey("user.DOSATTRIB"), "1");
+      ASSERT_TRUE(client.send(set));
+      const auto seen = take_seen(*graph);
+      EXPECT_EQ(seen == on_all("fsetxattr"), name != "a") << name << ": " << seen[0];
+      ASSERT_TRUE(client.write(fd, 0, "hello") && client.send(Flush{.fd = fd}));
+    }
+    this_fiber::sleep_for(3s);
+    expect_equal_and_clean(group);
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
