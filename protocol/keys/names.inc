@@ -22,9 +22,6 @@ ASHLAR_KEY(lookup_keys, xattrs_incomplete, "ashlar.xattrs-incomplete", flag, rep
 /// In a LOOKUP: the caller wants to know if lookups wait for the disk. In the reply: they do.
 ASHLAR_KEY(lookup_keys, disk_wait, "ashlar.disk-wait", flag, both, neutral)
 
-/// In a LOOKUP by name within a brick: the caller does not need the attributes of the directory.
-ASHLAR_KEY(lookup_keys, without_parent, "ashlar.without-parent", flag, process, neutral)
-
 /// A file has one xattr with this prefix for each of its links. The pattern requests all of them.
 ASHLAR_NAME(lookup_keys, gfid2path_prefix, "trusted.gfid2path.", text, stored, neutral)
 ASHLAR_KEY(lookup_keys, all_gfid2path, "trusted.gfid2path.*", any, request, neutral)
@@ -52,6 +49,7 @@ ASHLAR_KEY(xattr_listing, names_key, "ashlar.xattr-names", flag, process, neutra
 /// attribute. The gfid stays null if it cannot be read.
 /// In a request for the ancestry of a directory: the reply has only the gfid of the parent, and the
 /// gfid and name of the directory.
+/// In a LOOKUP by name, within a brick: the reply has no attributes of the directory.
 ASHLAR_KEY(listing_keys, gfids_only, "ashlar.gfids-only", flag, request, neutral)
 
 /// In a READDIR, with a Digest: the reply has no entries, but a hash of the whole directory under
@@ -126,6 +124,8 @@ ASHLAR_KEY(victim_keys, is_locked, "ashlar.victim-is-locked", flag, request, neu
 
 /// In a RENAME: the gfid that the new name must lead to, or the null gfid if the name must be free.
 /// In a RENAME or LOOKUP for a brick without `is_known`, protocol/client fails with EOPNOTSUPP.
+/// In a request that creates an object, within a brick: the null gfid says that a lookup has just
+/// found the name free.
 ASHLAR_KEY(replace_condition, key, "ashlar.rename-expected", gfid, request, neutral)
 /// In the error EEXIST, with the value 1: the condition was false, and nothing has changed.
 ASHLAR_KEY(replace_condition, is_refused, "ashlar.rename-expected", flag, reply, neutral)
@@ -157,9 +157,6 @@ ASHLAR_KEY(name_votes, verdict_key, "ashlar.names.change", number, reply, neutra
 /// From features/name-records to features/trash, with the value 0: the request undoes a change. It
 /// has the text of `change_key`, which name-records removes from the requests of clients.
 ASHLAR_KEY(name_votes, rollback_key, "ashlar.names.change", number, process, neutral)
-/// From features/name-records to storage, in a request that creates an object: a lookup has just
-/// found the name free.
-ASHLAR_KEY(name_votes, was_free_key, "ashlar.names.was-free", flag, process, neutral)
 /// In an error, within replicate or disperse: other clients have aborted the change.
 ASHLAR_KEY(name_votes, overruled_key, "ashlar.names.overruled", number, process, neutral)
 /// In the request that repeats such a change, until it has its Change: the number of aborts.

@@ -31,7 +31,7 @@ Loc LocalNames::loc_of(const Name& name) const {
 
 Result<Iatt> LocalNames::look_up(const Name& name) const {
   Lookup look{.loc = loc_of(name)};
-  look.xdata.set_int(lookup_keys::without_parent, 1);
+  look.xdata.set_int(listing_keys::gfids_only, 1);
   TRY(const auto found, unless_gone(send_to(*storage_, std::move(look))));
   return found ? found->stat : Iatt{};
 }

@@ -387,7 +387,7 @@ Result<typename F::Reply> NameRecords::change(const Request& request, F& op) {
   if (!record) return next(call, op);
   const Effect& effect = record->undo->effect;
   if (AnyOf<F, Create, Mknod, Mkdir, Symlink> && effect.before.is_null())
-    op.xdata.set_int(was_free_key, 1);
+    op.xdata.set_gfid(replace_condition::key, Gfid::null());
   const auto save_again = [&]() -> Result<Void> {
     if (!record->undo->deleted_mode) return table_.save_attributes(effect.before);
     TRY(const Iatt file, names_.look_up(effect.name));

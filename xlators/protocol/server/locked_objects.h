@@ -17,7 +17,7 @@ inline Result<Lookup::Reply> look_up_in_storage(Xlator& brick, const Loc& name) 
   while (!storage->children().empty()) storage = storage->children().front();
   Call call{.pid = pids::translator};
   Lookup look{.loc = Loc::of(name.parent, name.name)};
-  look.xdata.set_int(lookup_keys::without_parent, 1);
+  look.xdata.set_int(listing_keys::gfids_only, 1);
   return storage->fop(call, look);
 }
 

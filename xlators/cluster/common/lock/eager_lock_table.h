@@ -28,6 +28,7 @@ namespace ashlar::cluster {
 class SharedLock {
  public:
   const InodePtr& inode() const { return lock_.inode; }
+  bool is_shared() const { return lock_.extent.is_shared; }
   /// ChildGroup::generation() at the time when the lock was requested.
   std::uint32_t generation() const { return generation_; }
   /// See BrickLock::round_trip.

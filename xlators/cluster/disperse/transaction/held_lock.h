@@ -90,7 +90,6 @@ class HeldLock : public SharedLock {
 
   /// Whether the lock is on a regular file, and no write has used it.
   bool is_for_reading() const { return !is_dir() && dirty_added_.data == 0 && !leaves_records_; }
-  bool is_shared() const { return lock_.extent.is_shared; }
   Nanos granted_at() const { return granted_at_; }
 
   // --- State -------------------------------------------------------------------------------------

@@ -166,8 +166,8 @@ void EagerLocks::on_contention(const Gfid& gfid) {
 
 /// With a brick missing, a power loss of fewer servers would roll the closed file back.
 void EagerLocks::file_flushed(HeldLock& held) {
-  if (held.needs_sync() && held.members() == group_.all() &&
-      !good_bricks_.state(*held.inode()).is_contended && defer_sync(held)) {
+  if (held.needs_sync() && held.is_complete() && !good_bricks_.state(*held.inode()).is_contended &&
+      defer_sync(held)) {
     reached("disperse: closed files are synced together");
     return;
   }

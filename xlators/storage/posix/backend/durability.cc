@@ -38,8 +38,8 @@ Errno commit_btrfs_transaction(int fd) {
   std::jthread watchdog;
   try {
     watchdog = std::jthread([fd, started = start.get_future()] {
-      // Unlike syncfs, this does not consume the write-back errors that a checkpoint must see. If it
-      // fails, so does the caller's wait for the same transaction.
+      // Unlike syncfs, this does not consume the write-back errors that a checkpoint must see. If
+      // it fails, so does the caller's wait for the same transaction.
       while (started.wait_for(std::chrono::seconds(1)) == std::future_status::timeout)
         (void)::ioctl(fd, BTRFS_IOC_SYNC, nullptr);
     });

@@ -208,7 +208,7 @@ NameChange::NameChange(const Brick& brick, std::initializer_list<Name> names)
 /// If another request has taken the name since the lookup, its object has a gfid by now.
 NameChange NameChange::of_creation(const Brick& brick, int dirfd, Name name, const Dict& xdata) {
   struct stat st{};
-  name.is_new = xdata.contains(name_votes::was_free_key) ||
+  name.is_new = xdata.get_gfid(replace_condition::key) == Gfid::null() ||
                 Node::of_name(dirfd, name.name).stat(st) == Errno::noent;
   return NameChange(brick, {name});
 }

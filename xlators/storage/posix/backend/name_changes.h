@@ -38,8 +38,8 @@ class NameChanges {
   std::uint64_t taken_ = 0;  ///< Has one bit for each slot.
 };
 
-/// Lists names in the record, at least for as long as it exists. If the record cannot be written, the change
-/// proceeds without it, because a full brick must still delete files.
+/// Lists names in the record, at least for as long as it exists. If the record cannot be written,
+/// the change proceeds without it, because a full brick must still delete files.
 /// cost  1 syscall, and 2 if other changes are in progress
 class NameChange {
  public:

@@ -225,7 +225,7 @@ Result<Lookup::Reply> Posix::lookup_named(Call& call, Lookup& op) {
   Lookup::Reply reply;
   Found found;
   auto work = [&]() -> Result<Void> {
-    const bool wants_parent = !op.xdata.contains(lookup_keys::without_parent);
+    const bool wants_parent = !op.xdata.contains(listing_keys::gfids_only);
     TRY_VOID(parent.resolve_parent(wants_parent));
     if (wants_parent) reply.postparent = parent.iatt();
     const Errno outcome = Node::of_name(parent.fd(), op.loc.name).stat(found.st);

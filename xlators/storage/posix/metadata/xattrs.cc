@@ -26,12 +26,12 @@ constexpr std::array skipped_keys = {
     keys::gfidless_lookup.text, keys::inodelk_dom_count.text};
 /// Request keys that other translators, or the code on the lane, answer.
 constexpr std::array answered_elsewhere = {
-    keys::open_fd_count.text,        keys::open_active_fd_count.text,
-    keys::link_count.text,           keys::multi_dom_lk_count.text,
-    keys::unlinked_lookup.text,      keys::umask.text,
-    keys::connection_id.text,        keys::volume_id.text,
-    keys::preop_parent_key.text,     lookup_keys::disk_wait.text,
-    lookup_keys::without_parent.text};
+    keys::open_fd_count.text,     keys::open_active_fd_count.text,
+    keys::link_count.text,        keys::multi_dom_lk_count.text,
+    keys::unlinked_lookup.text,   keys::umask.text,
+    keys::connection_id.text,     keys::volume_id.text,
+    keys::preop_parent_key.text,  lookup_keys::disk_wait.text,
+    listing_keys::gfids_only.text};
 
 /// Most names differ from a pattern before its first wildcard, which is much faster to check.
 bool matches(std::string_view pattern, std::string_view text) {
