@@ -147,6 +147,20 @@ def the_index_finds_the_lost_changes(box, form, file_system, options=()):
     trees.assert_same(tree_of(model), fresh_tree(volume))
 
 
+def test_a_finished_change_in_a_removed_directory_causes_no_warning(box):
+    volume, mount = start(box, "single", "xfs")
+    (mount / "directory").mkdir()
+    write(mount / "directory/file", b"x")
+    os.unlink(mount / "directory/file")
+    volume.sync()
+    os.rmdir(mount / "directory")
+    sync_directory(mount.path)
+    volume.lose_power(0)
+    volume.restore_power(0)
+    assert os.listdir(volume.node.mount(volume.node, volume.name).path) == []
+    assert "interrupted change" not in next(volume.node.logs.glob("bricks/*.log")).read_text()
+
+
 def write_back(path, offset=0):
     """Writes the file's dirty pages, as the kernel does after a while. This does not commit the journal."""
     wait_write_and_wait, to_the_end = 7, (ctypes.c_int64(offset), ctypes.c_int64(0))

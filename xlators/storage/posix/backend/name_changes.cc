@@ -159,11 +159,14 @@ void NameChanges::recover(const BrickConfig& config) {
   while (std::erase_if(left, recovers) > 0) reached("posix: a start completes a change of names");
   for (const ListedName& listed : left) {
     const Result<Void> done = recover_name(brick_, config, listed);
-    if (done) continue;
+    const auto is_its_move = [&](const ListedName& move) { return move.gfid == listed.gfid; };
+    // The record can be older than the removal of its directory.
+    if (done || (done.error() == Errno::noent && std::ranges::none_of(moves, is_its_move)))
+      continue;
     log_.warning("cannot complete the interrupted change of <gfid:{}>/{}: {}; run a volume check",
                  listed.parent.text(), listed.name.data(), describe(done.error()));
     if (is_storage_error(done.error().code))  // the next start tries this rename again
-      std::erase_if(moves, [&](const ListedName& move) { return move.gfid == listed.gfid; });
+      std::erase_if(moves, is_its_move);
   }
   for (const std::size_t at : used) erase(at);
   for (const ListedName& move : moves) brick_.cancel_directory_move(move.gfid);
