@@ -159,7 +159,8 @@ void ChangeLog::start_ready() {
 
 /// A record outlasts the failures that can pass. All records share the timeouts, so that a volume
 /// that stays down or full does not cost one for each. EIO can mean that heal has not yet caught up
-/// with a failure, so it is retried a few times too.
+/// with a failure, so it is retried a few times too. While a brick is down, it can mean that too
+/// few of the others are up to date.
 Result<Void> ChangeLog::replay_with_retries(const Entry& entry) {
   int io_retries = io_retries_max;
   const auto is_in_time = [this](Nanos& since, Nanos timeout) {
@@ -184,6 +185,8 @@ Result<Void> ChangeLog::replay_with_retries(const Entry& entry) {
                      space_timeout.count(), describe(outcome.error()));
       may_pass = is_in_time(full_since_, space_timeout);
       finished_.notify_all();
+    } else if (code == Errno::io && !leases_->have_all_bricks()) {
+      may_pass = is_in_time(disconnected_at_, reconnect_timeout) || io_retries-- > 0;
     } else if (code == Errno::io && io_retries-- > 0) {
       may_pass = true;
     } else {

@@ -268,6 +268,25 @@ TEST_F(LoggedChangeTest, IsRetriedAfterATransientError) {
   });
 }
 
+/// A set whose connected bricks are too stale fails with EIO until another brick returns.
+TEST_F(LoggedChangeTest, OutlastsAnErrorWhileABrickIsDown) {
+  run("replica3", [&] {
+    App app = mount("writer", "write");
+    InodePtr directory = fill(app, "d", 1);
+    ASSERT_TRUE(sync_all(app));
+    for (const std::size_t brick : {0, 1, 2}) tap(app, brick).failing_fop = Unlink::name;
+    app.send(Unlink{.loc = Loc::of(directory, "f0")});
+    stop_brick(2);
+    this_fiber::sleep_for(30s);
+    for (const std::size_t brick : {0, 1, 2}) tap(app, brick).failing_fop = {};
+    start_brick(2);
+    EXPECT_TRUE(sync_all(app));
+    EXPECT_EQ(app.error_of("d/f0"), Errno::noent);
+    directory = {};
+    unmount(app);
+  });
+}
+
 class FullBrickTest : public TappedVolumeTest {
  public:
   /// The writer has logged the directory d/new and a file in it, for which the brick has no space.
