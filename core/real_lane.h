@@ -244,7 +244,7 @@ class FdWatch {
   Wake wait_news() { return readable_ ? Wake::signaled : readers_.wait(); }
   /// Makes may_have_ended() exact for a connected socket. Otherwise it always returns true.
   void watch_for_end();
-  /// Whether a read may find an error or the end of the stream. The change to true wakes the reader.
+  /// Whether a read may find an error or the end of the stream. A change wakes the reader.
   bool may_have_ended() const { return may_have_ended_; }
 
  private:

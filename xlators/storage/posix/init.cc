@@ -128,6 +128,8 @@ void Posix::start_background() {
   nursery_.spawn([this] { reserve_loop(); });
   nursery_.spawn([this] { health_loop(); });
   nursery_.spawn([this] { janitor_loop(); });
+  if (brick_->file_system().commit == FileSystem::Commit::btrfs_transaction)
+    nursery_.spawn([this] { brick_->btrfs_commits().watch(brick_->private_dir()); });
 }
 
 void Posix::fini() {

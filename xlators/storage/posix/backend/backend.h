@@ -21,6 +21,7 @@
 #include "core/result.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/reserved_names.h"
+#include "xlators/storage/posix/backend/btrfs_commits.h"
 #include "xlators/storage/posix/backend/change_counter.h"
 #include "xlators/storage/posix/backend/file_system.h"
 #include "xlators/storage/posix/fragments/change_records.h"
@@ -228,6 +229,7 @@ class Brick {
   // durability.cc
   /// Makes all earlier changes of names, attributes and xattrs on the file system durable.
   Errno commit_metadata() const;
+  const BtrfsCommits& btrfs_commits() const { return btrfs_commits_; }
   /// Makes new and renamed directories durable, where the fsync of a file below them does not.
   Errno commit_directories() const;
   /// See protocol/keys/recovery.inc.
@@ -334,6 +336,7 @@ class Brick {
   std::size_t xattr_limit_ = 0;
   std::string cache_epoch_;
   mutable ChangeCounter directory_changes_;
+  mutable BtrfsCommits btrfs_commits_;
   mutable std::atomic<std::int64_t> repairs_ = 0;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();
   std::unique_ptr<UndoLogs> undo_logs_ = std::make_unique<UndoLogs>();

@@ -1,14 +1,7 @@
 // Makes a brick's metadata durable on each kind of file system, and keeps the cache epoch.
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <linux/btrfs.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
-
-#include <chrono>
-#include <future>
-#include <system_error>
-#include <thread>
 
 #include "core/files.h"
 #include "core/mount_identity.h"
@@ -30,36 +23,12 @@ Errno store_epoch(const Node& directory, std::string_view epoch, std::string_vie
   return set == Errno::ok ? directory.sync(false) : set;
 }
 
-/// Commits the running transaction without writing the dirty data of all files. The kernel leaves
-/// that commit to a thread, which misses the request if it is about to sleep, and then sleeps for
-/// the commit interval of 30 seconds. If no commit starts, a second thread therefore makes one.
-Errno commit_btrfs_transaction(int fd) {
-  std::promise<void> start;
-  std::jthread watchdog;
-  try {
-    watchdog = std::jthread([fd, started = start.get_future()] {
-      // Unlike syncfs, this does not consume the write-back errors that a checkpoint must see. If
-      // it fails, so does the caller's wait for the same transaction.
-      while (started.wait_for(std::chrono::seconds(1)) == std::future_status::timeout)
-        (void)::ioctl(fd, BTRFS_IOC_SYNC, nullptr);
-    });
-  } catch (const std::system_error&) {
-    return ::ioctl(fd, BTRFS_IOC_SYNC, nullptr) == 0 ? Errno::ok : last_errno();
-  }
-  std::uint64_t transaction = 0;
-  const Errno begun =
-      ::ioctl(fd, BTRFS_IOC_START_SYNC, &transaction) == 0 ? Errno::ok : last_errno();
-  start.set_value();
-  if (begun != Errno::ok) return begun;
-  return ::ioctl(fd, BTRFS_IOC_WAIT_SYNC, &transaction) == 0 ? Errno::ok : last_errno();
-}
-
 }  // namespace
 
 Errno Brick::commit_metadata() const {
   const int fd = private_dir();
   if (file_system_.commit == FileSystem::Commit::btrfs_transaction)
-    return commit_btrfs_transaction(fd);
+    return btrfs_commits_.commit(fd);
   bool is_done = false;
   if (file_system_.commit == FileSystem::Commit::fsync_of_a_change) {
     // The journal is written in order, so syncing a new change commits all earlier ones. Without a
