@@ -7,6 +7,7 @@
 
 #include "core/invariant.h"
 #include "core/reached.h"
+#include "xlators/performance/delegations/leases.h"
 
 namespace ashlar::delegation {
 namespace {
