@@ -64,7 +64,13 @@ Result<Void> MigrationClient::flush_other_fds(Call& call, const FdPtr& fd) {
   for (Child child = 0; child < others.size(); ++child) {
     if (!others[child]) continue;
     Flush copy{.fd = others[child]};
-    TRY_VOID(at(child, call, copy));
+    const Result<Flush::Reply> flushed = at(child, call, copy);
+    if (flushed) continue;
+    // A subvolume that has lost the descriptor has none of its locks. The flush that follows on the
+    // file's present subvolume reports whether that matters.
+    const bool has_left = state_of(*fd->inode()).cached != child;
+    if (flushed.error() != Errno::badfd && !(flushed.error() == Errno::notconn && has_left))
+      return std::unexpected(flushed.error());
   }
   return Void{};
 }

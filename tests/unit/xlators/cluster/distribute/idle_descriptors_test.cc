@@ -146,6 +146,25 @@ TEST_F(IdleDescriptors, KeepAFileThatHasMigratedAwayAndBack) {
   });
 }
 
+TEST_F(IdleDescriptors, AreClosedWithoutErrorWhateverHappensToASubvolumeThatTheFileHasLeft) {
+  with_each_type([&] {
+    PathClient user = far_client(), other = client();
+    const File file = make(other, "old", 0, replicas);
+    const std::string back = name_on(0, "", "back");
+    const FdPtr fd = open(user, file.name);
+    migrate_and_overwrite(file.name, "newer");
+    EXPECT_EQ(user.read(fd, 0, 100).value_or(""), "newer");
+    ASSERT_TRUE(other.rename(file.name, back));
+    migrate_and_overwrite(back, "newest");
+    EXPECT_EQ(user.read(fd, 0, 100).value_or(""), "newest");
+    for (const bool is_cut_off : {true, false}) {
+      set_cut_off(1, is_cut_off);
+      const auto flushed = user.send(Flush{.fd = fd});
+      EXPECT_TRUE(flushed) << describe(flushed.error());
+    }
+  });
+}
+
 TEST_F(IdleDescriptors, KeepAFileThatHasMigratedWhileTheirClientWasCutOff) {
   with_each_type([&] {
     PathClient user = far_client(), other = client();
