@@ -129,7 +129,7 @@ Result<std::uint32_t> Shard::admit_shard(const Call& call, const File& file, std
   const FileState& state = *file.state;
   const auto record_durably = [&]() -> Result<Void> {
     TRY_VOID(sizes_.refresh(call, file));
-    if (block > std::max(state.reach, last_block(state.stat.size, file.block_size()))) {
+    if (block > state.last_admitted()) {
       const auto reach = [&](const SizeKeeper::Hold&) { return sizes_.reach(call, file, block); };
       TRY_VOID(held != nullptr ? reach(*held) : sizes_.with_lock(call, file, reach));
     }

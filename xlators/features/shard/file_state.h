@@ -104,6 +104,9 @@ struct FileState {
   SizeLock size_lock;
   /// The value of reach_key. Valid while the size lock is held.
   std::uint64_t reach = 0;
+  /// The last value that this client has stored. One that it has only read may be the result of a
+  /// failed update, which heal can undo.
+  std::uint64_t stored_reach = 0;
   Mutex reaching;
   Mutex counting;
   std::shared_ptr<Count> next_count;
@@ -156,6 +159,10 @@ struct FileState {
     return offset > stat.size && !(size_lock.is_held && size_lock.is_tail_clear);
   }
   /// The file size that covers every shard that this client knows may exist.
+  /// The last block that may get a shard, because the removal of the file is certain to find it.
+  std::uint64_t last_admitted() const {
+    return std::max(last_block(stat.size, block_size), std::min(reach, stored_reach));
+  }
   std::uint64_t covered() const { return std::max(stat.size, (reach + 1) * block_size); }
   Sizes sizes() const {
     return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations};

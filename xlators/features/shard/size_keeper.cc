@@ -285,8 +285,9 @@ Result<Void> SizeKeeper::store_reach(const Call& caller, const File& file, std::
   Fsetxattr op{.fd = file.fd};
   op.dict.set_bytes(reach_key, encode_block_size(last));
   if (frees_space) op.xdata.set_int(keys::internal_fop, 1);  // it may use the brick's reserve
+  file.state->stored_reach = std::min(file.state->stored_reach, last);
   TRY_VOID(owner_.next(call, op));
-  file.state->reach = last;
+  file.state->reach = file.state->stored_reach = last;
   ++file.state->size_changes;
   return Void{};
 }
@@ -296,8 +297,8 @@ Result<Void> SizeKeeper::reach(const Call& caller, const File& file, std::uint64
   if (last <= last_block(state.stat.size, state.block_size)) return Void{};
   std::lock_guard turn(state.reaching);
   TRY_VOID(ensure_size_known(caller, file));
-  if (last <= std::max(state.reach, last_block(state.stat.size, state.block_size))) return Void{};
-  return store_reach(caller, file, last);
+  if (last <= state.last_admitted()) return Void{};
+  return store_reach(caller, file, std::max(last, state.reach));
 }
 
 Result<Void> SizeKeeper::add(const Call& caller, const File& file, std::int64_t bytes,

@@ -90,6 +90,24 @@ TEST_F(FailedSizeUpdate, AWriteBelowItsDataStillExtendsTheFile) {
     });
 }
 
+/// On a replicated volume, heal can undo an update that has failed although a client has read it.
+TEST_F(FailedSizeUpdate, AShardIsCreatedOnlyAfterAnUpdateOfTheReachHasSucceeded) {
+  with_volume([&] {
+    SimClient user = gated_client();
+    const FdPtr fd = create(user, "f");
+    int updates = 0;
+    gate(0).after = gate(1).after = [&](std::string_view fop) {
+      return fop == Fsetxattr::name && ++updates == 1 ? Errno::io : Errno::ok;
+    };
+    EXPECT_FALSE(user.write(fd, 2 * block, "text"));
+    EXPECT_EQ(shards(), 0U);
+    this_fiber::sleep_for(std::chrono::seconds(3));
+    write(user, fd, 2 * block, "text");
+    EXPECT_EQ(updates, 2);
+    gate(0).after = gate(1).after = {};
+  });
+}
+
 TEST_F(LostSizeLock, ADelayedAppendOverwritesNoLaterOne) {
   for_each_race([&](Race& race) {
     Interruption loss(*lane, race.lost_hosts, [&] { EXPECT_TRUE(append(race.other, "other")); });
