@@ -120,10 +120,11 @@ Xattrop Healer::zeros(const InodePtr& inode) const {
 
 Result<Healed> Healer::heal_object(const Call& call, const InodePtr& inode) {
   TRY(Healed outcome, heal(call, inode));
-  if (outcome == Healed::incomplete && !inode->is_dir() && group_.up() == group_.all() &&
+  // A brick may lack a file although its directory counts as healed, and so may it lack a directory
+  // of the trash, which each brick creates by itself. No other heal would create the name.
+  const bool may_lack_name = !inode->is_dir() || group_.options().has_trash;
+  if (outcome == Healed::incomplete && may_lack_name && group_.up() == group_.all() &&
       !deleted_files::reaches(call)) {
-    // A brick may lack the file although its directory counts as healed. No other heal would create
-    // the name.
     Call own = own_call(call);
     const auto answers = group_.wind_all(group_.all(), own, Lookup{.loc = Loc::of(inode)});
     if (!succeeded(answers).empty() && !without_object(answers).empty()) {

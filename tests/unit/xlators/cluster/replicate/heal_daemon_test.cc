@@ -112,6 +112,33 @@ TEST_F(HealDaemonTest, AFullCrawlContinuesAfterADirectoryThatIsGoneOrUnreadable)
     }));
 }
 
+/// Bricks create the directories of the trash by themselves, so their parents blame nobody. A heal
+/// that finds the other brick full leaves only the directory itself in the index.
+TEST_F(HealDaemonTest, CreatesAListedDirectoryAlthoughItsParentBlamesNoBrick) {
+  REQUIRE_BRICKS(simulate(1, {.options = {{"ashlar.trash", "on"}}}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    ASSERT_TRUE(client.mkdir(client.root(), "d"));
+    settle();
+    group.stop(1);
+    lose(group.path(1), "d");
+    group.start(1);
+    settle();
+    SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+      return fop == Mkdir::name ? Errno::nospc : Errno::ok;
+    };
+    EXPECT_TRUE(client.lookup("d"));
+    settle();
+    graph->stop();
+    ASSERT_FALSE(std::filesystem::exists(group.path(1) + "/d"));
+    auto daemon = group.start_client(healer);
+    settle();
+    EXPECT_TRUE(std::filesystem::exists(group.path(1) + "/d"));
+    daemon->stop();
+  }));
+}
+
 TEST_F(HealDaemonTest, WalksThroughEverythingWhenAsked) {
   REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
     auto graph = group.start_client();
