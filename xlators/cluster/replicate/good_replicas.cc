@@ -277,10 +277,13 @@ bool GoodReplicas::is_gone(const Call& caller, const InodePtr& inode) {
     const ChildSet lacking = without_object(answers), having = succeeded(answers);
     if (lacking.empty()) return false;
     if (group_.quorum().is_met(lacking)) return true;
-    // See adopt_sole_holder().
     if (group_.thin_arbiter() != nullptr && !having.empty() &&
-        (*answers[having.front()])->stat.nlink == 0)
-      return !group_.is_sole_holder(having, *keep);
+        (*answers[having.front()])->stat.nlink == 0) {
+      if (group_.is_sole_holder(having, *keep)) return false;
+      // Only adopt_sole_holder() may decide that the remaining replica is useless.
+      const Result<ReplicaStates> seen = this->look(caller, keep);
+      return !seen && seen.error() == Errno::stale;
+    }
   }
   return false;
 }

@@ -342,6 +342,37 @@ TEST_F(ThinArbiterTest, AnUnlinkedFileThatItsOnlyBrickCannotServeIsStale) {
   REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, write_to_stale_sole_holder));
 }
 
+/// The first brick has lost the unlinked file, and the thin arbiter fails during a write.
+void lose_thin_arbiter_in_write_to_unlinked_file(SimGroup& group) {
+  const auto graph = group.start_client();
+  GroupClient client(*graph, 1);
+  this_fiber::sleep_for(std::chrono::seconds(2));
+  make_file(client, "f", "old");
+  const FdPtr fd = open_file(client, "f");
+  GroupTest::settle();
+  group.stop(0);
+  EXPECT_TRUE(client.write(fd, 0, "new"));
+  EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "f")}));
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(group.path(0)))
+    if (entry.path().filename() == fd->gfid().text() || entry.path().filename() == "f")
+      std::filesystem::remove(entry.path());
+  group.start(0);
+  this_fiber::sleep_for(std::chrono::seconds(10));
+  EXPECT_TRUE(client.read(fd));
+  SimGroup::gate(*graph, 1).after = [&](std::string_view fop) {
+    if (fop == Write::name && group.is_up(2)) group.stop(2);
+    return Errno::ok;
+  };
+  const auto written = client.write(fd, 0, "one");
+  EXPECT_TRUE(written || written.error() == Errno::notconn) << describe(written.error());
+  graph->stop();
+}
+
+TEST_F(ThinArbiterTest, AnUnlinkedFileOnItsGoodBrickIsNotStaleWhenTheThinArbiterFails) {
+  REQUIRE_BRICKS(
+      simulate(1, {.has_thin_arbiter = true}, lose_thin_arbiter_in_write_to_unlinked_file));
+}
+
 TEST_F(ThinArbiterTest, AnIdleHolderKeepsItsLockWhenEitherBrickFails) {
   for (const std::size_t failing : {0U, 1U})
     REQUIRE_BRICKS(simulate(1, {.has_thin_arbiter = true}, [&](SimGroup& group) {
