@@ -95,7 +95,9 @@ class SharedFile {
     if (overtaking > 2 * threads_max) reached("a write waits for the turn of another client");
     // A cache acknowledges writes that have yet to get the lock.
     const bool is_cached = cluster_.shape().has_caches || cluster_.shape().has_write_delegations;
-    if (is_cached || overtaking <= overtaking_max) return Void{};
+    // A write to a sharded file is up to three requests, each of which can wait for the lock.
+    const std::size_t requests = cluster_.shape().is_sharded ? 3 : 1;
+    if (is_cached || overtaking <= requests * overtaking_max) return Void{};
     return fail(Errno::timedout, "sim",
                 fmt::format("a write has waited for {} writes of the other client", overtaking));
   }
