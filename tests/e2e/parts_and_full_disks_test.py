@@ -107,6 +107,8 @@ def test_the_trash_invents_no_piece_if_the_deleting_client_has_died(box):
     assert [path.read_bytes() == data for path in folder.iterdir()] == [True]
     for brick in volume.bricks:
         assert not list((brick / ".trashcan/a/b").glob("incomplete*")), brick
+        in_salvage = list(brick.glob(f".glusterfs/salvage/**/*{handle.name}*"))
+        assert bool(in_salvage) == (brick != volume.bricks[1]), brick
 
 
 def test_a_brick_accepts_files_as_soon_as_space_beyond_its_reserve_is_free(box):
