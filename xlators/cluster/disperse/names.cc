@@ -185,6 +185,9 @@ Result<Void> decide_change(const Group& group, const std::vector<HeldLock*>& dir
 
 template <EntryWriteOrPut F>
 Answers<F> Disperse::send(ChildSet targets, [[maybe_unused]] ChildSet unfilled, Call& call, F& op) {
+  std::optional<EagerLocks::Creation> creation;
+  if (const auto gfid = op.xdata.get_gfid(ashlar::keys::gfid_req); gfid && NewEntryOrPut<F>)
+    creation.emplace(locks_, *gfid);
   if constexpr (std::same_as<F, Put>) return put_fragments(group_, targets, call, op);
   const auto to_all = [&] {
     if constexpr (AnyOf<F, Unlink, Rename>)

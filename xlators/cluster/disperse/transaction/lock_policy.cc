@@ -29,6 +29,9 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
   const bool writes = purpose == Purpose::write;
   InodeState& state = good_bricks_.state(*inode);
   if (purpose != Purpose::read) state.shares_after = group_.lane().now() + time_between_changes;
+  const auto is_created = [&] { return std::ranges::count(being_created_, inode->gfid()) == 0; };
+  if (!is_created()) reached("disperse: a lock waits for the creation of its object");
+  creation_ended_.wait_until(is_created);
   HeldLockPtr held = await_usable(state, Unlock::at_once);
   while (held && held->is_shared() && purpose != Purpose::read) {
     reached("disperse: a change waits for the shared lock of its own client");

@@ -1,6 +1,9 @@
 // Disperse's policy for the EagerLockTable: one lock for each inode, kept while it is in use.
 #pragma once
 
+#include <algorithm>
+#include <vector>
+
 #include "xlators/cluster/disperse/inode_state.h"
 
 namespace ashlar::disperse {
@@ -42,6 +45,25 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
  public:
   EagerLocks(Group& group, GoodBricks& good_bricks, Nursery& nursery)
       : EagerLockTable(group, nursery), group_(group), good_bricks_(good_bricks) {}
+
+  /// Delays requests for the lock of a new object during its lifetime. Such a lock would leave out
+  /// the bricks that the creation has yet to reach, and the next change would make them stale.
+  class Creation {
+   public:
+    Creation(EagerLocks& locks, const Gfid& gfid) : locks_(locks), gfid_(gfid) {
+      locks_.being_created_.push_back(gfid_);
+    }
+    ~Creation() {
+      locks_.being_created_.erase(std::ranges::find(locks_.being_created_, gfid_));
+      locks_.creation_ended_.notify_all();
+    }
+    Creation(const Creation&) = delete;
+    Creation& operator=(const Creation&) = delete;
+
+   private:
+    EagerLocks& locks_;
+    const Gfid gfid_;
+  };
 
   /// Returns the inode's lock; the caller must release() it. `change` is sent with the lock, unless
   /// that is held already.
@@ -94,6 +116,8 @@ class EagerLocks final : public EagerLockTable<HeldLock> {
 
   Group& group_;
   GoodBricks& good_bricks_;
+  std::vector<Gfid> being_created_;
+  Condition creation_ended_;
 };
 
 inline LockRef::~LockRef() { locks_.release(held_); }

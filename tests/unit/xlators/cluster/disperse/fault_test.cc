@@ -1275,5 +1275,30 @@ TEST_F(FaultTest, HealNeverLeavesACurrentBrickWithoutANameWhoseFileItReplaces) {
   }));
 }
 
+/// The directory can already be found, because enough bricks have it.
+TEST_F(FaultTest, AChangeOfANewDirectoryWaitsUntilItsCreationHasReachedEveryBrick) {
+  REQUIRE_BRICKS(simulate(1, {.bricks = 3, .redundancy = 1}, [](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(std::chrono::seconds(1));
+    // After several empty directories, a MKDIR no longer takes the lock of the new one.
+    for (const char* name : {"1", "2", "3", "4"}) ASSERT_TRUE(client.mkdir(client.root(), name));
+    SimGroup::gate(*graph, 1).before = [](std::string_view fop) {
+      if (fop == Mkdir::name) this_fiber::sleep_for(std::chrono::milliseconds(500));
+      return Errno::ok;
+    };
+    const Gfid gfid = Lane::current().new_gfid();
+    Mkdir make{.loc = Loc::of(client.root(), "d"), .mode = 0755};
+    make.xdata.set_gfid(keys::gfid_req, gfid);
+    Nursery beside;
+    beside.spawn([&] { EXPECT_TRUE(client.send(make)); });
+    this_fiber::sleep_for(std::chrono::milliseconds(100));
+    EXPECT_TRUE(client.create(graph->inodes().intern(gfid, S_IFDIR), "f"));
+    EXPECT_EQ(std::ranges::count(SimGroup::gate(*graph, 1).seen, Create::name), 1);
+    beside.join();
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar
