@@ -81,6 +81,7 @@ Answers::Answer<Lookup> Answers::answer(const Call& call, const Lookup& op) {
   const Object* object = op.loc.is_named() ? cache_.stable_object(gfid) : current(gfid);
   // features/utime has to learn of an object without stored times.
   if (!object || !object->has_stored_times || !knows_requested_xattrs(op.xdata, *object)) return {};
+  if (op.loc.is_named() && object->stat.is_regular()) prefetcher_.file_found(gfid, op.loc.name);
   Lookup::Reply reply{.stat = object->stat};
   add_requested_xattrs(op.xdata, *object, reply.xdata);
   if (op.xdata.contains(keys::mdata)) reply.xdata.set_int(keys::mdata, 1);
@@ -187,7 +188,7 @@ Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
     // Samba tests for locks before it reads, which opens each file on the bricks.
     const bool is_unopened = opens_.is_unopened(op.fd);
     if (is_unopened || (op.offset == 0 && opens_.find(op.fd)))
-      prefetcher_.file_read(file->parent, false);
+      prefetcher_.file_read(file->parent, gfid, false);
     if (!is_unopened) return {};
     fetcher_.fetch_content(gfid, {}, false);
   }
@@ -195,7 +196,7 @@ Answers::Answer<Read> Answers::answer(const Call&, const Read& op) {
   if (!file || (!file->content && file->stat.size > 0)) return {};
   Read::Reply reply{.stat = file->stat, .at_end = true};
   if (!file->content) return reply;
-  if (cache_.record_read(*file->content)) prefetcher_.file_read(file->parent, true);
+  if (cache_.record_read(*file->content)) prefetcher_.file_read(file->parent, gfid, true);
   std::string_view rest = file->content->bytes;
   rest.remove_prefix(std::min<std::uint64_t>(op.offset, rest.size()));
   reply.at_end = rest.size() <= op.size;

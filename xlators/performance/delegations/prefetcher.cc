@@ -76,7 +76,7 @@ void Prefetcher::listed(Directory& directory) {
   visit(directory);
 }
 
-void Prefetcher::file_read(const Gfid& directory, bool was_prefetched) {
+void Prefetcher::file_read(const Gfid& directory, const Gfid& file, bool was_prefetched) {
   if (std::exchange(read_at_, lane_.now()) < lane_.now() - walk_timeout) {
     ++reading_period_;
     files_read_ = reads_there_ = 0;
@@ -85,7 +85,14 @@ void Prefetcher::file_read(const Gfid& directory, bool was_prefetched) {
   }
   ++files_read_;
   reads_there_ = std::exchange(read_in_, directory) == directory ? reads_there_ + 1 : 1;
-  if (was_prefetched)
+  if (reads_there_ == 1 || last_found_.gfid != file) series_ = {};
+  const std::size_t steps_before = series_.steps();
+  if (last_found_.gfid == file) series_.add(last_found_.name);
+  if (series_.steps() != steps_before)
+    series_ahead_ = is_in_series() && series_ahead_ > 0 ? series_ahead_ - 1 : 0;
+  if (is_in_series())
+    credit_.reset();
+  else if (was_prefetched)
     credit_ = std::min(credit_.value_or(0) + credit_per_hit, credit_max);
   else if (reads_there_ >= files_read_min)
     credit_ = credit_ ? std::min(*credit_ + credit_per_miss, credit_max) : first_credit;
@@ -136,6 +143,7 @@ void Prefetcher::run() {
     if (link_read_at_ > recently) fetch_links(directory);
     if (is_reading) fetch_files(directory, is_walking || directory.is_listed_by_program);
   };
+  if (is_reading && is_in_series() && current_ == read_in_) fetch_series(*current);
   fetch_contents(*current);
   for (const Gfid& gfid : window.directories) {
     Directory* directory = cache_.complete_directory(gfid);
@@ -167,28 +175,47 @@ void Prefetcher::fetch_directory(const Gfid& gfid) {
   });
 }
 
+bool Prefetcher::is_in_series() const { return series_.steps() + 1 >= files_read_min; }
+
+bool Prefetcher::has_room_for_file() const {
+  const std::uint64_t budget = std::min(window_bytes, cache_.content_capacity() / 3);
+  return files_running_ < files_running_max && bytes_running_ < bytes_running_max &&
+         cache_.unread_bytes() + bytes_running_ < budget;
+}
+
+/// Returns false if the object has no content that the cache lacks and could hold.
+bool Prefetcher::fetch_file(const Gfid& gfid, const std::string& name) {
+  const Object* file = cache_.stable_object(gfid);
+  if (!file || !file->stat.is_regular() || file->content || file->stat.size == 0 ||
+      file->stat.size > file_bytes_max)
+    return false;
+  ++files_running_;
+  bytes_running_ += file->stat.size;
+  nursery_.spawn([this, gfid, name, size = file->stat.size] {
+    fetcher_.fetch_content(gfid, name, true);
+    --files_running_;
+    bytes_running_ -= size;
+    schedule();
+  });
+  return true;
+}
+
+void Prefetcher::fetch_series(const Directory& directory) {
+  constexpr std::size_t ahead_per_step = 16;
+  const std::size_t window = std::min(ahead_per_step * series_.steps(), 2 * files_running_max);
+  while (series_ahead_ < window && has_room_for_file()) {
+    const auto entry = directory.names.find(series_.predict(++series_ahead_));
+    if (entry != directory.names.end()) fetch_file(entry->second, entry->first);
+  }
+}
+
 void Prefetcher::fetch_files(Directory& directory, bool is_walked) {
   if (std::exchange(directory.reading_period, reading_period_) != reading_period_)
     directory.next_file = 0;
-  const std::uint64_t budget = std::min(window_bytes, cache_.content_capacity() / 3);
   while (directory.listing && directory.next_file < directory.listing->entries.size()) {
-    if (files_running_ >= files_running_max || bytes_running_ >= bytes_running_max ||
-        cache_.unread_bytes() + bytes_running_ >= budget ||
-        (!is_walked && credit_.value_or(0) == 0))
-      return;
+    if (!has_room_for_file() || (!is_walked && credit_.value_or(0) == 0)) return;
     const Listing::Entry& entry = directory.listing->entries[directory.next_file++];
-    const Object* file = entry.d_type == DT_REG ? cache_.stable_object(entry.gfid) : nullptr;
-    if (!file || file->content || file->stat.size == 0 || file->stat.size > file_bytes_max)
-      continue;
-    if (!is_walked) --*credit_;
-    ++files_running_;
-    bytes_running_ += file->stat.size;
-    nursery_.spawn([this, gfid = entry.gfid, name = entry.name, size = file->stat.size] {
-      fetcher_.fetch_content(gfid, name, true);
-      --files_running_;
-      bytes_running_ -= size;
-      schedule();
-    });
+    if (fetch_file(entry.gfid, entry.name) && !is_walked) --*credit_;
   }
 }
 

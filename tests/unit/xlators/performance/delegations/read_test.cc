@@ -108,6 +108,27 @@ TEST_F(PrefetchTest, AProgramThatListsNothingGetsContentsOnlyIfItUsesThem) {
   });
 }
 
+TEST_F(PrefetchTest, AProgramThatReadsNumberedFilesInOrderGetsNoOthers) {
+  run("replica3", [&] {
+    constexpr std::size_t files = 120;
+    App writer = mount("writer");
+    writer.mkdir(writer.name("d"));
+    for (const char* series : {"a", "b", "c"})
+      for (std::size_t f = 0; f < files; ++f)
+        writer.create(writer.name(fmt::format("d/{}2-{:02}.mp4", series, f)), "content");
+    unmount(writer);
+    App reader = mount("reader");
+    for (std::size_t f = 0; f < files; ++f) reader.stat(fmt::format("d/a2-{:02}.mp4", f));
+    const auto read = [&](const char* series, std::size_t step) {
+      for (std::size_t f = 0; f < files; f += step)
+        EXPECT_EQ(reader.read(fmt::format("d/{}2-{:02}.mp4", series, f)), "content");
+      return files / step;
+    };
+    EXPECT_LE(fops_of([&] { read("a", 3); }), files / 3 + 10);
+    EXPECT_LE(round_trips_per_entry([&] { return read("b", 1); }), 0.2);
+  });
+}
+
 class ReadDelegationTest : public VolumeTest {
  public:
   /// `holder` has the directory d with the file f in its cache. `other` does not cache.
