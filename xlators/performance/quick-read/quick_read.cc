@@ -105,6 +105,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
       else
         observe(reply->stat, query);
       if constexpr (MakesFile<F>) record_created(op.loc, reply->stat);
+      if constexpr (AnyOf<F, Rename, Link>) hints_.record(op.to, reply->stat.gfid);
       return reply;
     }
   }

@@ -149,6 +149,21 @@ TEST_F(QuickReadTest, AnOpenFileIsReadThoughAnotherMountRemovedIt) {
   });
 }
 
+TEST_F(QuickReadTest, ALookupAfterARenameDoesNotGuessTheReplacedFile) {
+  with_file({}, [&] {
+    ASSERT_TRUE(lookup());
+    ASSERT_TRUE(write("old"));
+    number = 10;
+    child->on<Rename>(
+        [&](Call&, Rename&) -> Result<Rename::Reply> { return Rename::Reply{.stat = stat()}; });
+    const InodePtr directory = inode(1, S_IFDIR);
+    ASSERT_TRUE(send(call, Rename{.from = Loc::of(directory, "g"), .to = Loc::of(directory, "f")}));
+    seen();
+    ASSERT_TRUE(lookup());
+    EXPECT_EQ(seen(), Names{"lookup"});
+  });
+}
+
 TEST_F(QuickReadTest, WhoTakesALockReadsAnew) {
   with_file({}, [&] {
     ASSERT_TRUE(lookup());
