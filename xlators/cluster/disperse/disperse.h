@@ -167,7 +167,8 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
   std::optional<Result<Lookup::Reply>> merge_subset(const Lookup& op,
                                                     const Answers<Lookup>& answers, ChildSet asked);
-  void check_later(const Loc& loc, const InodePtr& inode);
+  void check_later(const Loc& loc, const InodePtr& inode, ChildSet asked,
+                   const Lookup::Reply& seen);
 
   // files.cc
   Result<Fsync::Reply> sync_and_unlock(Call& call, const Fsync& op, HeldLockPtr acquired);
@@ -262,8 +263,14 @@ class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader 
        .lock_holders = [this] { return posix_locks_.holders(); }}};
   std::uint64_t clean_epoch_ = 0;
   Nanos clean_at_{0};  ///< When all bricks were last asked whether their heal indices are empty.
-  std::vector<Loc> unchecked_;  ///< See check_later().
-  bool finds_names_ = false;    ///< The last lookup by name found something.
+  /// A lookup that only the bricks `asked` have answered; see check_later().
+  struct Unchecked {
+    Loc loc;
+    ChildSet asked;
+    Lookup::Reply seen;
+  };
+  std::vector<Unchecked> unchecked_;
+  bool finds_names_ = false;  ///< The last lookup by name found something.
 };
 
 }  // namespace ashlar::disperse

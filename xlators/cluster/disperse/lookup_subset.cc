@@ -11,6 +11,21 @@
 #include "xlators/cluster/disperse/disperse.h"
 
 namespace ashlar::disperse {
+namespace {
+
+/// Whether each of `children` has the object in the state that another brick has reported.
+bool all_show(const Answers<Lookup>& answers, ChildSet children, const Lookup::Reply& seen) {
+  const EcXattrs expected = EcXattrs::read(seen.xdata);
+  return children == succeeded(answers).where([&](std::size_t child) {
+    const Lookup::Reply& reply = **answers[child];
+    const EcXattrs xattrs = EcXattrs::read(reply.xdata);
+    return reply.stat.gfid == seen.stat.gfid && xattrs.fits(expected) && xattrs.dirty.is_zero() &&
+           (reply.stat.is_dir() || reply.stat.size == seen.stat.size) &&
+           have_same_status(reply, seen);
+  });
+}
+
+}  // namespace
 
 /// Returns the parent's lock if neither another client nor a fop of this one can be changing the
 /// name.
@@ -65,21 +80,26 @@ std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, cons
 }
 
 /// The bricks that were not asked may have lost the name or a part of the fragment without knowing
-/// it. A sample of these lookups is therefore repeated on all bricks, which starts heal if
-/// necessary.
-void Disperse::check_later(const Loc& loc, const InodePtr& inode) {
+/// it. A sample of these lookups is therefore repeated on the other bricks. If one of them differs,
+/// a lookup on all bricks starts heal.
+void Disperse::check_later(const Loc& loc, const InodePtr& inode, ChildSet asked,
+                           const Lookup::Reply& seen) {
   constexpr std::size_t checks_per_second_max = 32;
   InodeState& state = good_bricks_.state(*inode);
   if (unchecked_.size() >= checks_per_second_max || lane().now() < state.checked_after) return;
   state.checked_after = lane().now() + std::chrono::seconds(10);
-  unchecked_.emplace_back(loc).inode = inode;
+  Unchecked& added = unchecked_.emplace_back(loc, asked, seen);
+  added.loc.inode = inode;
+  added.seen.xdata.erase(ashlar::keys::content);
   if (unchecked_.size() > 1) return;
   nursery_.spawn([this] {
     this_fiber::sleep_for(std::chrono::seconds(1));
-    for (const Loc& place : std::exchange(unchecked_, {})) {
+    for (const Unchecked& one : std::exchange(unchecked_, {})) {
       if (this_fiber::stopping()) return;
       Call own{.priority = Priority::least};
-      Lookup look{.loc = place};
+      Lookup look{.loc = one.loc};
+      const ChildSet others = group_.all() - one.asked;
+      if (all_show(ask(own, look, others, {}), others, one.seen)) continue;
       (void)fop(own, look);  // the object may be gone by now
     }
   });
@@ -106,7 +126,7 @@ std::optional<Result<Lookup::Reply>> Disperse::merge_subset(const Lookup& op,
   if (state.held || (good_bricks_.is_known(state) && state.up_to_date != group_.all())) return {};
   if (!good_bricks_.is_known(state))
     good_bricks_.learn(state, group_.all(), clean_epoch_, clean_at_);
-  check_later(op.loc, inode);
+  check_later(op.loc, inode, asked, reply);
   drop_internal_keys(reply.xdata);
   if (reply.stat.is_regular()) {
     group_.show_size(reply.stat, xattrs.size);

@@ -147,6 +147,9 @@ bool EagerLocks::may_have_turn(const HeldLock& held) const {
 
 void EagerLocks::on_released(HeldLock& held) {
   if (held.has_lost_members()) good_bricks_.forget(*held.inode());
+  // No change has followed the reads under this lock, so the next reads can share theirs.
+  if (held.is_for_reading() && !held.is_shared())
+    good_bricks_.state(*held.inode()).shares_after = Nanos(0);
 }
 
 HeldLockPtr EagerLocks::current(Inode& inode) const {

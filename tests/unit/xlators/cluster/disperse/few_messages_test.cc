@@ -159,6 +159,50 @@ TEST_F(FewMessagesTest, SomeBricksAnswerACallerThatCachesForASecond) {
   }));
 }
 
+TEST_F(FewMessagesTest, TheOtherBricksAreAskedLaterAndHealedIfTheyDiffer) {
+  for (const bool is_damaged : {false, true})
+    REQUIRE_BRICKS(simulate(4, any_four_of_six, [&](SimGroup& group) {
+      auto graph = group.start_client();
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(1s);
+      make_file(client, "f", "hello");
+      this_fiber::sleep_for(3s);
+      Lookup op{.loc = Loc::of(client.root(), "f")};
+      op.xdata.set_int(lookup_keys::may_be_old, 1);
+      ASSERT_TRUE(client.send(op));
+      take_seen(*graph);
+      ASSERT_TRUE(client.send(op));
+      const std::vector<std::string> first = take_seen(*graph);
+      const auto unasked = static_cast<std::size_t>(std::ranges::find(first, "") - first.begin());
+      ASSERT_LT(unasked, group.size());
+      const std::string fragment = group.path(unasked) + "/f";
+      if (is_damaged) std::filesystem::resize_file(fragment, 0);
+      settle();
+      EXPECT_EQ(take_lookups(*graph), is_damaged ? 6U : 3U);
+      EXPECT_EQ(std::filesystem::file_size(fragment), 512U);
+      graph->stop();
+    }));
+}
+
+TEST_F(FewMessagesTest, ClientsThatHaveJustWrittenAFileSoonShareItsLockForReading) {
+  REQUIRE_BRICKS(simulate(4, any_four_of_six, [](SimGroup& group) {
+    const std::array graphs = {group.start_client(), group.start_client({}, "@other")};
+    GroupClient one(*graphs[0], 1), other(*graphs[1], 2);
+    this_fiber::sleep_for(1s);
+    make_file(one, "f", "hello");
+    const FdPtr fd = open_file(one, "f"), other_fd = open_file(other, "f");
+    const auto read_in_turn = [&] {
+      for (int round = 0; round < 3; ++round) EXPECT_TRUE(one.read(fd) && other.read(other_fd));
+    };
+    ASSERT_TRUE(other.write(other_fd, 0, "j") && one.write(fd, 1, "a"));
+    read_in_turn();
+    take_seen(*graphs[0]);
+    read_in_turn();
+    for (const std::string& seen : take_seen(*graphs[0])) EXPECT_FALSE(seen.contains("lk")) << seen;
+    for (const auto& graph : graphs) graph->stop();
+  }));
+}
+
 TEST_F(FewMessagesTest, NoReplyShowsTheModeOfTwoWrongFragments) {
   const SimGroup::Plan plan{.bricks = 6, .redundancy = 2, .options = {{"background-heals", "0"}}};
   REQUIRE_BRICKS(simulate(5, plan, [](SimGroup& group) {
