@@ -17,8 +17,8 @@ namespace {
 /// A brick serves a group of this size on its lane, and larger writes gain little.
 constexpr std::size_t group_bytes_max = 256 << 10, write_bytes_max = 64 << 10;
 constexpr std::size_t group_writes_max = 32;
-/// So many requests keep the bricks busy, and a write waits for about a quarter of a round trip.
-constexpr std::ptrdiff_t requests_max = 4;
+/// So many requests keep the bricks busy, and a write waits for about half of a round trip.
+constexpr std::ptrdiff_t requests_max = 2;
 
 Overwrites& overwrites_of(const Group& group, Inode& file) {
   return file.slots()

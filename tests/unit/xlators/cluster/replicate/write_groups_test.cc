@@ -195,7 +195,7 @@ TEST_F(WriteGroupsTest, ABrickThatHasRestartedMustInviteGroupsAgain) {
   }));
 }
 
-TEST_F(WriteGroupsTest, WritesGatherBehindFourRequestsOnlyIfProcessorsAreShort) {
+TEST_F(WriteGroupsTest, WritesGatherBehindTwoRequestsOnlyIfProcessorsAreShort) {
   using namespace std::chrono_literals;
   for (const bool is_short : {false, true}) {
     REQUIRE_BRICKS(simulate(9, {}, [&](SimGroup& group) {
@@ -211,7 +211,7 @@ TEST_F(WriteGroupsTest, WritesGatherBehindFourRequestsOnlyIfProcessorsAreShort) 
         EXPECT_TRUE(writer.write({block}).empty());
         return Void{};
       });
-      EXPECT_EQ(std::ranges::count(writer.gate(0).seen, Write::name), is_short ? 5 : 8);
+      EXPECT_EQ(std::ranges::count(writer.gate(0).seen, Write::name), is_short ? 3 : 8);
       writer.expect_equal_replicas();
     }));
   }
