@@ -9,8 +9,8 @@
 
 namespace ashlar {
 
-/// Maps a name to the gfid that it had when this client last used it. The table is direct-mapped and
-/// has a fixed size, so an entry may be missing or out of date.
+/// Maps a name to the gfid that it had when this client last used it. The table is direct-mapped
+/// and has a fixed size, so an entry may be missing or out of date.
 class NameHints {
  public:
   void record(const Loc& loc, const Gfid& gfid) {
