@@ -129,6 +129,10 @@ void Locks::flag_abandoned(std::vector<Xattrop> xattrops) {
             op.loc.gfid().text(), ashlar::describe(flagged.error()));
     }
     flagging_.erase(batch);
+    // Until heal has run, the set may tolerate one failure fewer for these objects.
+    CacheInvalidation event;
+    event.xdata.set_int(lag::heal_due, 1);
+    if (!this_fiber::stopping()) notify_parents(event);
   });
 }
 

@@ -101,7 +101,7 @@ void StallWatch::alert_clients() {
 }
 
 void StallWatch::wake_heal_daemons() {
-  if (std::exchange(is_waking_, true)) return;
+  if (nursery_.is_closing() || std::exchange(is_waking_, true)) return;
   nursery_.spawn([this] {
     const Wake wake = this_fiber::sleep_for(heal_delay);
     is_waking_ = false;

@@ -139,6 +139,37 @@ TEST_F(HealDaemonTest, CreatesAListedDirectoryAlthoughItsParentBlamesNoBrick) {
   }));
 }
 
+TEST_F(HealDaemonTest, DoesNotWaitForItsTimerAfterAClientHasDiedWithinAChange) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+      auto graph = group.start_client({}, "@dying"), daemon = group.start_client(healer);
+      GroupClient client(*graph, 1);
+      this_fiber::sleep_for(1s);
+      const auto made = client.mkdir(client.root(), "d");
+      ASSERT_TRUE(made);
+      this_fiber::sleep_for(30s);
+      SimGroup::gate(*graph, 1).before = [&](std::string_view fop) {
+        if (fop != Setattr::name) return Errno::ok;
+        this_fiber::sleep_for(100ms);
+        for (std::size_t brick = 0; brick < group.size(); ++brick) {
+          group.network.refuse(SimGroup::host(brick) + "@dying", true);
+          group.network.cut(SimGroup::host(brick) + "@dying");
+        }
+        return Errno::notconn;
+      };
+      (void)client.send(Setattr{.loc = Loc::of(client.inode(made->stat)),
+                                .stbuf = {.mode = 0700},
+                                .valid = setattr_valid::mode});
+      this_fiber::sleep_for(10s);
+      const auto mode_on = [&](std::size_t brick) {
+        return std::filesystem::status(group.path(brick) + "/d").permissions();
+      };
+      EXPECT_TRUE(mode_on(1) == mode_on(0) && mode_on(1) == mode_on(2));
+      graph->stop();
+      daemon->stop();
+    }));
+}
+
 TEST_F(HealDaemonTest, WalksThroughEverythingWhenAsked) {
   REQUIRE_BRICKS(simulate(1, {}, [](SimGroup& group) {
     auto graph = group.start_client();
