@@ -121,8 +121,6 @@ class EagerLockTable {
  protected:
   using LockPtr = std::shared_ptr<Lock>;
   using Entry = EagerLockEntry<Lock>;
-  /// Whether the unlock that a fop waits for is sent at once, or may leave with a later message.
-  enum class Unlock : std::uint8_t { at_once, deferred };
 
   EagerLockTable(const ChildGroup& group, Nursery& nursery) : children_(group), nursery_(nursery) {}
   ~EagerLockTable() = default;
@@ -144,10 +142,15 @@ class EagerLockTable {
 
   /// Returns the entry's lock as soon as a fop can use it, or null as soon as the entry is empty.
   /// Closes a lock that cannot be used any more. Suspends.
-  LockPtr await_usable(Entry& entry, Unlock unlock) {
+  LockPtr await_usable(Entry& entry) {
+    // A program that uses a file again right after its close, as rsync does, probably does the same
+    // with the next files. Their unlocks must not wait for a later message.
+    if (entry.held && entry.held->is_closing && !entry.held->is_contended &&
+        !entry.held->inode()->is_dir())
+      defers_unlocks_after_ = children_.lane().now() + std::chrono::seconds(1);
     while (LockPtr lock = entry.held) {
       if (is_open(*lock) && may_reuse(*lock)) return lock;
-      if (unlock == Unlock::at_once) lock->is_awaited = true;
+      lock->is_awaited = true;
       if (lock->is_ready) lock->close();
       entry.changed.wait();
     }
@@ -295,6 +298,7 @@ class EagerLockTable {
     if (lock->current_turn) entry.turns.record(*lock->current_turn);
     Shield shield;
     lock->changed.wait_until([&] { return lock->users == 0; });
+    lock->is_awaited |= children_.lane().now() < defers_unlocks_after_;
     lock->end();
     on_released(*lock);
     std::erase(kept_, lock);
@@ -303,6 +307,7 @@ class EagerLockTable {
   }
 
   const ChildGroup& children_;
+  Nanos defers_unlocks_after_{0};
   Nursery& nursery_;
   std::list<LockPtr> kept_;
   std::size_t releasing_ = 0;  ///< The fibers of release_in_background().

@@ -32,11 +32,11 @@ Result<HeldLockPtr> EagerLocks::acquire_once(const InodePtr& inode, const FdPtr&
   const auto is_created = [&] { return std::ranges::count(being_created_, inode->gfid()) == 0; };
   if (!is_created()) reached("disperse: a lock waits for the creation of its object");
   creation_ended_.wait_until(is_created);
-  HeldLockPtr held = await_usable(state, Unlock::at_once);
+  HeldLockPtr held = await_usable(state);
   while (held && held->is_shared() && purpose != Purpose::read) {
     reached("disperse: a change waits for the shared lock of its own client");
     held->close();
-    held = await_usable(state, Unlock::at_once);
+    held = await_usable(state);
   }
   if (held) {
     held->remember_fd(fd);

@@ -56,7 +56,7 @@ Result<EagerLocks::LockRef> EagerLocks::acquire(const Lockee& lockee, const Call
               .index_names = lockee.index_names};
   Result<HeldLockPtr> held = HeldLockPtr();
   while (held && !*held) {
-    if (HeldLockPtr shared = await_usable(lock_state, Unlock::deferred)) {
+    if (HeldLockPtr shared = await_usable(lock_state)) {
       held = std::move(shared);
     } else if (may_lock_eagerly(lock_state, type)) {
       held = begin_eager(lock_state, lockee, caller);

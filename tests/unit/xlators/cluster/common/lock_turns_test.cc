@@ -173,5 +173,36 @@ TEST(TurnHistoryTest, SkipsMoreTurnsAfterEachOneThatServedNothing) {
   EXPECT_EQ(skipped_after(1), 1);
 }
 
+using UnlockTest = GroupTest;
+
+TEST_F(UnlockTest, IsNotDeferredWhileAProgramUsesItsFilesAgainRightAfterTheirClose) {
+  for (const SimGroup::Plan& plan : {SimGroup::Plan{}, SimGroup::Plan{.redundancy = 1}})
+    REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
+      const auto graph = group.start_client();
+      GroupClient app(*graph, 1);
+      settle();
+      std::size_t deferred = 0;
+      SimGroup::gate(*graph, 0).on_xdata = [&](const Dict& xdata) {
+        deferred += xdata.contains(compound_keys::deferrable) ? 1 : 0;
+      };
+      const auto count_deferred = [&](const std::string& stem, bool uses_again) {
+        settle();
+        deferred = 0;
+        for (int i = 0; i < 8; ++i) {
+          auto made = app.create(stem + std::to_string(i));
+          EXPECT_TRUE(made && app.write(made->fd, 0, "text") && app.send(Flush{.fd = made->fd}));
+          made->fd = {};
+          this_fiber::yield();
+          const Truncate again{.loc = Loc::of(app.inode(made->stat)), .offset = 4};
+          EXPECT_TRUE(!uses_again || app.send(again));
+        }
+        return deferred;
+      };
+      EXPECT_LE(count_deferred("again", true), 2U);
+      EXPECT_GE(count_deferred("once", false), 7U);
+      graph->stop();
+    }));
+}
+
 }  // namespace
 }  // namespace ashlar
