@@ -37,6 +37,9 @@ def main(server: str, step: str, tree: str, command: str) -> None:
         elif step == "delete":
             client.call("unlink", path)
     subprocess.run(command, shell=True, check=True)
+    # Ganesha exports the root of the volume, where the next round creates the same directories.
+    for folder in folders if step == "delete" else ():
+        client.call("rmdir", folder)
 
 
 if __name__ == "__main__":
