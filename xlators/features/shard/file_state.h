@@ -158,11 +158,11 @@ struct FileState {
   bool may_expose_tail(std::uint64_t offset) const {
     return offset > stat.size && !(size_lock.is_held && size_lock.is_tail_clear);
   }
-  /// The file size that covers every shard that this client knows may exist.
   /// The last block that may get a shard, because the removal of the file is certain to find it.
   std::uint64_t last_admitted() const {
     return std::max(last_block(stat.size, block_size), std::min(reach, stored_reach));
   }
+  /// The file size that covers every shard that this client knows may exist.
   std::uint64_t covered() const { return std::max(stat.size, (reach + 1) * block_size); }
   Sizes sizes() const {
     return {.size = stat.size, .blocks = stat.blocks, .truncations = truncations};
