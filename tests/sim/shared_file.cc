@@ -33,7 +33,9 @@ class SharedFile {
   /// A turn has 64 writes. The holder can have a second one before the waiter has joined the queue
   /// of a brick, and it goes on writing while the contention notice is on its way.
   static constexpr std::size_t overtaking_max = 3 * std::size_t{64};
-  static constexpr std::size_t writes_of_client = overtaking_max + 64;
+
+  /// A write to a sharded file is up to three requests, each of which can wait for the lock.
+  std::size_t bound() const { return (cluster_.shape().is_sharded ? 3 : 1) * overtaking_max; }
 
   Result<Void> play() {
     TRY_VOID(create());
@@ -74,7 +76,7 @@ class SharedFile {
     Nursery threads;
     for (std::size_t thread = 0; thread < threads_; ++thread)
       threads.spawn([&, thread] {
-        while (outcome && written_.at(client) < writes_of_client)
+        while (outcome && written_.at(client) < bound() + 64)
           if (Result<Void> done = write(app, *file, client, thread); !done) outcome = done;
       });
     threads.join();
@@ -95,9 +97,7 @@ class SharedFile {
     if (overtaking > 2 * threads_max) reached("a write waits for the turn of another client");
     // A cache acknowledges writes that have yet to get the lock.
     const bool is_cached = cluster_.shape().has_caches || cluster_.shape().has_write_delegations;
-    // A write to a sharded file is up to three requests, each of which can wait for the lock.
-    const std::size_t requests = cluster_.shape().is_sharded ? 3 : 1;
-    if (is_cached || overtaking <= requests * overtaking_max) return Void{};
+    if (is_cached || overtaking <= bound()) return Void{};
     return fail(Errno::timedout, "sim",
                 fmt::format("a write has waited for {} writes of the other client", overtaking));
   }
