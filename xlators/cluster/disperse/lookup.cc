@@ -51,6 +51,15 @@ bool has_change_in_doubt(const Group& group, const Answers<Lookup>& answers, Chi
   return !(up_to_date & succeeded_with(answers, keys::last_targets)).empty();
 }
 
+/// Whether too few bricks can serve the object, because the heal of its name has just created it
+/// on the others. Only the heal of the object makes those count.
+bool awaits_first_heal(const Group& group, const Answers<Lookup>& answers, ChildSet having) {
+  const ChildSet versioned = having.where([&](std::size_t child) {
+    return !EcXattrs::read((*answers[child])->xdata).version.is_zero();
+  });
+  return having == group.all() && !versioned.empty() && !group.is_enough(versioned);
+}
+
 /// Whether the bricks found the name, but its object was removed before the lookup finished.
 bool lost_race(const Lookup& op, const Answers<Lookup>& answers,
                const Result<Lookup::Reply>& reply) {
@@ -521,7 +530,10 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
   const Iatt& first = (*answers[having.front()])->stat;
   if (op.loc.inode && op.loc.gfid() != first.gfid) return group_keys::gfid_changed_error(name());
   const InodePtr inode = inodes().intern(first);
-  if (has_undecided_attributes(answers, having)) {
+  const bool needs_heal = !call.is_internal() && awaits_first_heal(group_, answers, having);
+  if (needs_heal || has_undecided_attributes(answers, having)) {
+    // If this fails, the object can still be seen and removed.
+    if (needs_heal) (void)healer_.heal(call, inode);
     // An interrupted change may have the latest version. Taking the lock rolls it back; if that
     // fails, the latest version still counts.
     (void)attributes(call, inode);

@@ -237,6 +237,32 @@ TEST_F(FaultTest, WhatHalfOfTheBricksHaveMadeIsThereOrNot) {
       }));
 }
 
+/// The heal of the name has created the object on half of the bricks, and has not healed it yet.
+TEST_F(FaultTest, AnObjectThatHealHasJustCreatedCanBeUsedAfterItsLookup) {
+  const SimGroup::Plan plan{.bricks = 6, .redundancy = 2, .options = {{"background-heals", "0"}}};
+  REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+    auto graph = group.start_client();
+    GroupClient client(*graph, 1);
+    this_fiber::sleep_for(1s);
+    make_directory(client, client.root(), "d");
+    make_file(client, "f", "");
+    this_fiber::sleep_for(3s);
+    graph->stop();
+    const std::string none(16, '\0');
+    for (const std::size_t brick : {3u, 4u, 5u})
+      for (const char* name : {"/d", "/f"})
+        ASSERT_EQ(::setxattr((group.path(brick) + name).c_str(), "trusted.ec.version", none.data(),
+                             none.size(), 0),
+                  0);
+    auto other = group.start_client();
+    GroupClient witness(*other, 2);
+    this_fiber::sleep_for(1s);
+    EXPECT_TRUE(witness.list(witness.inode(witness.lookup("d").value().stat)));
+    EXPECT_EQ(outcome_of(witness.content("f")), "");
+    other->stop();
+  }));
+}
+
 /// Two bricks have only got the directory from heal, and nothing else yet, when a removal reaches three of the others: heal
 /// makes it anew there, and only one brick knows more of it than that it exists.
 TEST_F(FaultTest, ADirectoryThatHealMadeOnMostBricksKeepsItsAttributes) {
