@@ -399,13 +399,22 @@ Result<Void> RemoveFops::check_entry(Call& call, const InodePtr& inode, Child ch
   }
   TRY(const bool is_recovered, linkto_.recover_if_last_copy(call, loc, child));
   if (is_recovered) return raise(Errno::notempty);
+  return restart_if_locks_lost([&] { return remove_if_stale(call, loc, child); });
+}
+
+/// A create, link or rename makes the linkto file before the file gets its name. Only under the
+/// lock of the name is a linkto file without a file therefore stale.
+/// errors  notempty: it is in use
+Result<Void> RemoveFops::remove_if_stale(Call& call, const Loc& loc, Child child) {
+  TRY(NamespaceLock lock, name_locks_.lock_names(call, {loc}));
   // Ask all subvolumes: they are renamed when one is removed, so the xattr may have an old name.
-  for (const auto& found : ask_all(call, loc, with_own_keys({}))) {
+  for (const auto& found : ask_all(lock.call, loc, with_own_keys({}))) {
     if (!found && !is_absent(found.error().code)) return std::unexpected(found.error());
     if (found && !is_linkto(found)) return raise(Errno::notempty);
   }
+  TRY_VOID(check_locks(lock.call));
   // A client may have it open since the time when it was the file, before a migration.
-  Result<Void> removed = linkto_.remove_linkto(call, loc, child, true);
+  Result<Void> removed = linkto_.remove_linkto(lock.call, loc, child, true);
   if (!removed && removed.error() == Errno::busy) return raise(Errno::notempty);
   return removed;
 }

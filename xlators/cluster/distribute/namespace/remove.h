@@ -69,6 +69,7 @@ class RemoveFops : NameComponent {
       Call& call, const InodePtr& inode, bool is_anonymous,
       const std::function<Result<Void>(Call&, Child, const DirEntry&)>& check);
   Result<Void> check_entry(Call& call, const InodePtr& inode, Child child, const DirEntry& entry);
+  Result<Void> remove_if_stale(Call& call, const Loc& loc, Child child);
 
   OpenFiles& open_files_;
   /// In the last rmdir, every subvolume has confirmed compound_keys::before_rmdir.

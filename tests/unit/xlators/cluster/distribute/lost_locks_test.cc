@@ -129,6 +129,33 @@ TEST_F(LostLocks, AnRmdirKeepsTheLastCopyWhileAHealedCopyIsUnreachable) {
     });
 }
 
+/// The linkto file looks stale until the rename has moved the data to its name.
+TEST_F(LostLocks, AnRmdirKeepsTheLinktoFileOfARenameInProgress) {
+  with(2, [&] {
+    PathClient renamer = gated_client();
+    Gate& data = gate(0);
+    PathClient remover = gated_client();
+    ASSERT_TRUE(renamer.mkdir("d"));
+    const std::string file = name_on(0, "", "a"), name = "d/" + name_on(1, "d", "b");
+    ASSERT_TRUE(renamer.make_file(file, "x"));
+    gate(1).before = [](std::string_view fop) {
+      if (fop == "unlink") this_fiber::sleep_for(2s);
+      return Errno::ok;
+    };
+    Nursery removal;
+    data.before = [&](std::string_view fop) {
+      if (fop != "rename") return Errno::ok;
+      removal.spawn([&] { EXPECT_EQ(outcome_of(remover.rmdir("d")), Errno::notempty); });
+      this_fiber::sleep_for(1s);
+      return Errno::ok;
+    };
+    EXPECT_TRUE(renamer.rename(file, name));
+    removal.join();
+    EXPECT_TRUE(is_linkto_on(1, name));
+    EXPECT_EQ(client().content(name), "x");
+  });
+}
+
 TEST_F(LostLocks, AnRmdirStartsAgainUnderANewLock) {
   for (const bool is_applied : {false, true})
     with(2, [&] {
