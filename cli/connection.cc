@@ -47,6 +47,11 @@ Result<Void> wait_for(int fd, short events, Clock::time_point deadline) {
 Result<Void> finish_connect(const Descriptor& socket, const sockaddr* address, socklen_t length,
                             std::string_view where, Clock::time_point deadline) {
   if (connect(socket.get(), address, length) == 0) return Void{};
+  if (errno == EACCES && address->sa_family == AF_UNIX)
+    return fail(Errno::acces, error_origin,
+                fmt::format("you have no permission to use glusterd's socket {}; run gluster as "
+                            "root, for example with sudo",
+                            where));
   if (errno != EINPROGRESS && errno != EAGAIN) return not_connected(where, errno);
   TRY_VOID(wait_for(socket.get(), POLLOUT, deadline));
   int error = 0;

@@ -17,6 +17,7 @@ class Server {
   virtual ~Server() = default;
   /// errors  notconn: glusterd is unreachable · timedout: no reply in time, though the operation
   ///         may still complete · proto, inval, fbig: the reply is malformed
+  ///         acces: the user may not connect; the detail names the remedy
   /// cost    one connection and one round trip
   virtual Result<Reply> call(const Request& request, std::chrono::seconds timeout) = 0;
 };

@@ -94,8 +94,10 @@ int Session::report_no_answer(const Command& command, const Error& error) {
   const Refusal refusal = no_answer(error);
   if (!options_.json) return refuse(command, refusal);
   const std::string reason = refusal.out.substr(0, refusal.out.find_last_not_of('\n') + 1);
-  return print({.out = json_failure(static_cast<int>(error.code), reason),
-                .err = "",
+  // Scripts know only one code for a failed connection.
+  const Errno code = error == Errno::acces ? Errno::notconn : error.code;
+  return print({.out = json_failure(static_cast<int>(code), reason),
+                .err = refusal.err,
                 .exit_code = refusal.exit_code});
 }
 
@@ -115,14 +117,15 @@ void Session::show_progress(std::string_view line) {
 Refusal Session::no_answer(const Error& error) {
   log_.error("{}", describe(error));
   std::string text;
-  if (error == Errno::notconn) {
+  if (error == Errno::notconn || error == Errno::acces) {
     text = "Connection failed. Please check if gluster daemon is operational.\n";
   } else if (error == Errno::timedout) {
     text = "Error : Request timed out\n";
   } else {
     text = fmt::format("Error : {}\n", describe(error));
   }
-  return {.out = std::move(text), .err = "", .with_usage = false, .exit_code = 1};
+  std::string cause = error == Errno::acces ? fmt::format("Note: {}.\n", error.detail) : "";
+  return {.out = std::move(text), .err = std::move(cause), .with_usage = false, .exit_code = 1};
 }
 
 int Session::print(const Output& output) {

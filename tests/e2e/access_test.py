@@ -82,6 +82,18 @@ def test_sockets_dumps_and_files_with_the_password_are_private(box):
 
 
 @quick
+def test_gluster_tells_an_ordinary_user_to_run_it_as_root(box):
+    node = box.node()
+    only_ashlar(node, "names no cause")
+    gluster = [*as_uid(NOBODY), node.product.program("gluster"), "volume", "list"]
+    text, as_json = (node.run([*gluster, *option], check=False) for option in ([], ["--json"]))
+    assert text.stdout == "Connection failed. Please check if gluster daemon is operational.\n"
+    assert str(errno.ENOTCONN) in as_json.stdout
+    for done in text, as_json:
+        assert done.returncode == 1 and "no permission" in done.stderr and "as root" in done.stderr, done
+
+
+@quick
 def test_sockets_that_were_opened_up_still_obey_root_only(box):
     node = box.node()
     only_ashlar(node, "does not check who uses a control socket")
