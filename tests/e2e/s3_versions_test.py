@@ -12,6 +12,7 @@ from lib.s3_versions import (Version, delete_version, delete_versions, get_versi
                              versions)
 from lib.s3_wire import gateway_and_mount, refused
 from lib.shell import wait_for
+from lib.users import User
 
 
 def versioned(box, kind="single", options=()):
@@ -129,6 +130,20 @@ def test_mounts_make_no_versions_and_bring_none_back(box):
     refused(other, 403, "AccessDenied", "DELETE", "/bucket/no-marker")
     delete_version(client, "/bucket/a", marker.id)
     assert (bucket / "a").read_text() == "first"
+
+
+def test_a_copy_of_xattrs_onto_the_bucket_does_not_switch_its_settings_off(box):
+    gateway, client, bucket = versioned(box, "distribute")
+    set_policy(client, "/bucket", statement("Deny", "*", "DeleteObject", "bucket/*"))
+    first = put_version(client, "/bucket/a", b"first")
+    with User(1000).acting():  # as rsync -X does with the xattrs that its source lacks
+        os.removexattr(bucket, "user.ashlar.s3.configured")
+    for _ in range(2):
+        client.put("/bucket/a", b"later")
+        assert get_version(client, "/bucket/a", first) == b"first"
+        refused(client, 403, "AccessDenied", "DELETE", "/bucket/a")
+        gateway.kill()
+        wait_for("the next gateway", lambda: client.request("HEAD", "/bucket/a").status == 200)
 
 
 @timeout(300)

@@ -29,6 +29,8 @@ struct DirectoryState final : Slot {
   /// Of a bucket: the content of the file `settings_file`, which is never changed in place.
   std::shared_ptr<const BucketSettings> settings;
   Gfid settings_file;
+  /// Of a bucket: until then, no settings that have been acknowledged can exist.
+  Nanos is_unconfigured_until{};
   /// Of the volume's root: limits the long histories that are in memory at a time.
   Semaphore long_histories{2};
 };

@@ -13,6 +13,8 @@ namespace ashlar::s3 {
 namespace {
 
 constexpr int settings_attempts_max = 20;
+/// How long a gateway relies on the absence of a bucket's own directory.
+constexpr Nanos absence_lease = std::chrono::milliseconds(100);
 
 struct StoredSettings {
   std::shared_ptr<const BucketSettings> settings;
@@ -104,6 +106,24 @@ Result<StoredSettings> read_stored(const Bucket& bucket) {
   }
 }
 
+/// The absence of the xattr proves nothing, because anybody who may write to the bucket can remove
+/// it, and `rsync -X` does.
+Result<bool> may_have_settings(const Bucket& bucket) {
+  const Node& node = bucket.node();
+  if (node.xattrs.contains(xattrs::configured) || locked_objects::is_marked(node.stat.gfid))
+    return true;
+  const Files own = bucket.files().housekeeping();
+  const Nanos asked_at = own.lane().now();
+  if (asked_at < own.state_of(node.inode).is_unconfigured_until) return false;
+  const Result<std::optional<Node>> directory = own.find(node.inode, own_directory_name);
+  // Every subvolume has a directory that exists, so the reachable ones would have returned it.
+  if (!directory && directory.error() == Errno::notconn) return false;
+  if (!directory) return std::unexpected(directory.error());
+  if (*directory && is_own_directory(**directory)) return true;
+  own.state_of(node.inode).is_unconfigured_until = asked_at + absence_lease;
+  return false;
+}
+
 /// A full quota must not keep the owner from storing settings.
 /// errors  replace_condition::refusal: `replaced` is not the present file
 Result<Void> write_settings_file(const Bucket& bucket, const BucketSettings& settings,
@@ -154,9 +174,8 @@ Result<Node> ensure_settings_directory(const Bucket& bucket) {
 }
 
 Result<Bucket> load_settings(const Bucket& bucket) {
-  const Node& node = bucket.node();
-  if (!node.xattrs.contains(xattrs::configured) && !locked_objects::is_marked(node.stat.gfid))
-    return bucket;
+  TRY(const bool is_configured, may_have_settings(bucket));
+  if (!is_configured) return bucket;
   TRY(StoredSettings stored, read_stored(bucket));
   return bucket.with_settings(std::move(stored.settings));
 }
@@ -177,6 +196,7 @@ Result<Void> change_settings(const Bucket& bucket,
     TRY_VOID(mark_bucket(bucket.files().unchecked(), bucket, !stored.file.is_null()));
     Result<Void> written = write_settings_file(bucket, settings, stored.file);
     if (is_gone(written)) TRY_VOID(bucket.check_exists());
+    if (written) this_fiber::sleep_for(absence_lease);
     if (written || !replace_condition::is_refusal(written.error())) return written;
   }
   return refuse(codes::slow_down, "Other clients keep changing the bucket's settings. Try again.");

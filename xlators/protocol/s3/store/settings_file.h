@@ -15,7 +15,7 @@ bool is_own_directory(const Node& node);
 Result<Node> ensure_settings_directory(const Bucket& bucket);
 
 /// Returns the bucket, which the caller has just found, with its settings.
-/// cost    nothing for a bucket that has never had settings, and otherwise 2 lookups
+/// cost    2 lookups; for a bucket that has never had settings, at most 1 in 100 ms
 /// errors  InvalidBucketState, InternalError: the directory or the file is damaged or missing
 Result<Bucket> load_settings(const Bucket& bucket);
 /// Looks the bucket up again, and returns it with its present settings.
