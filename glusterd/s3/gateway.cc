@@ -35,6 +35,14 @@ VolumeDaemons::Kind s3_gateway(const Settings& settings, const Cluster& cluster)
           .pid_directory = settings.run_directory + "/" + name};
 }
 
+std::string brick_hosts(const Volfile& volfile) {
+  std::string text;
+  for (const VolumeBlock& block : volfile.volumes)
+    if (const std::string* host = block.option("remote-host"))
+      text += fmt::format("{}{}={}", text.empty() ? "" : ",", block.name, *host);
+  return text;
+}
+
 /// A trusted client's graph with protocol/s3 on top. The text contains the secret keys, so it is
 /// never stored in a file.
 std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway,
@@ -63,6 +71,7 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway,
   if (volume.stripe > 1) block.set("striped", "on");
   if (const auto day = volume.options.find("debug.s3-lifecycle-day"); day != volume.options.end())
     block.set("lifecycle-day", day->second);
+  block.set("brick-hosts", brick_hosts(volfile));
   if (!gateway.keys.empty())
     block.set(s3::access_keys_option, s3::format_access_keys(gateway.keys));
   volfile.volumes.push_back(std::move(block));

@@ -55,6 +55,7 @@ class Client:
     def __init__(self, host, port, key, certificate=None):
         self.host, self.port, self.key, self.certificate = host, port, key, certificate
         self.url = f"{'https' if certificate else 'http'}://{host}:{port}"
+        self.clock_shift_s = 0
 
     def connect(self, timeout_s=120):
         if not self.certificate:
@@ -67,7 +68,7 @@ class Client:
         query = _query_text(query or {})
         headers = {"host": f"{self.host}:{self.port}", **{k.lower(): v for k, v in (headers or {}).items()}}
         if self.key:
-            now = _timestamp()
+            now = _timestamp(self.clock_shift_s)
             headers |= {"x-amz-date": now, "x-amz-content-sha256": "UNSIGNED-PAYLOAD"}
             signature = self._sign(method, path, query, headers, now)
             headers["authorization"] = (f"AWS4-HMAC-SHA256 Credential={self.key.access}/{_scope(now)}, "
@@ -132,7 +133,7 @@ class Client:
 
     def presign(self, method, path, valid_s=3600, query=None):
         """Returns the path and query of a URL that needs no further authentication."""
-        now = _timestamp()
+        now = _timestamp(self.clock_shift_s)
         query = _query_text({"X-Amz-Algorithm": "AWS4-HMAC-SHA256", "X-Amz-Date": now, "X-Amz-Expires": valid_s,
                              "X-Amz-Credential": f"{self.key.access}/{_scope(now)}", "X-Amz-SignedHeaders": "host",
                              **(query or {})})
@@ -158,8 +159,8 @@ def finish(connection):
         connection.close()
 
 
-def _timestamp():
-    return time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+def _timestamp(shift_s=0):
+    return time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time() + shift_s))
 
 
 def _scope(timestamp):

@@ -25,6 +25,7 @@ class Gateway final : public Xlator {
     bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false,
          striped = false;
     std::int64_t lifecycle_day_s = 0;
+    std::string brick_hosts;
     std::string transport_type = "tcp";
 
     static constexpr auto keys = std::tuple{
@@ -49,6 +50,8 @@ class Gateway final : public Xlator {
         key("lifecycle-day", &Options::lifecycle_day_s,
             "For tests: the seconds that lifecycle rules take for a day; 0: real days")
             .range(0, 86400),
+        key("brick-hosts", &Options::brick_hosts,
+            "CLIENT=HOST for each brick, so that each node has one vote on the time"),
         key("transport-type", &Options::transport_type,
             "sim makes the address a name in a simulated network")
             .one_of("tcp|sim"),
@@ -69,6 +72,7 @@ class Gateway final : public Xlator {
     shared_.content_types =
         offload([] { return ContentTypes(read_file("/etc/mime.types").value_or("")); });
     server_.set_tls(credentials_of(options_));
+    shared_.clock.set_hosts(hosts_of(options_));
     shared_.request_lifecycle_pass = [this](const std::string& bucket) {
       lifecycle_.request_pass(bucket);
     };
@@ -93,6 +97,7 @@ class Gateway final : public Xlator {
     if (describe(options.endpoint()) != describe(options_.endpoint()))
       server_.listen(options.endpoint());
     lifecycle_.set_day({options.lifecycle_day_s});
+    shared_.clock.set_hosts(hosts_of(options));
     options_ = std::move(options);
     return Void{};
   }
@@ -142,6 +147,14 @@ class Gateway final : public Xlator {
     return std::make_shared<const Settings>(std::move(settings));
   }
 
+  static SlowClockCheck::Hosts hosts_of(const Options& options) {
+    SlowClockCheck::Hosts hosts;
+    for (const std::string_view item : list_items(options.brick_hosts))
+      if (const std::size_t at = item.find('='); at != std::string_view::npos)
+        hosts.emplace(item.substr(0, at), item.substr(at + 1));
+    return hosts;
+  }
+
   static std::shared_ptr<TlsCredentials> credentials_of(const Options& options) {
     if (options.tls_certificate.empty() || options.tls_key.empty()) return nullptr;
     return std::make_shared<TlsCredentials>(
@@ -151,7 +164,6 @@ class Gateway final : public Xlator {
 
   /// Frees cached names, and aborts idle uploads. Returns when the fiber is canceled.
   void maintain() {
-    constexpr std::int64_t upload_idle_max_s = 7 * units::day_s;
     // The first run comes early, in case the gateway never runs for a whole day.
     Nanos next_expiry = lane().now() + std::chrono::hours(1);
     while (this_fiber::sleep_for(std::chrono::minutes(5)) != Wake::canceled) {
@@ -159,7 +171,7 @@ class Gateway final : public Xlator {
       if (lane().now() < next_expiry) continue;
       next_expiry = lane().now() + std::chrono::days(1);
       const Result<Void> done =
-          abort_idle_uploads(shared_.files_of(nullptr), lane().wall_time().sec - upload_idle_max_s);
+          abort_idle_uploads(shared_.files_of(nullptr), lane().wall_time().sec);
       if (!done)
         log_.warning("cannot abort all idle uploads; trying again tomorrow: {}",
                      describe(done.error()));

@@ -18,7 +18,7 @@ s3_store_lib = static_library('s3-store',
   'listing/continuation.cc', 'listing/directory_reader.cc', 'listing/sorted_names.cc', 'listing/walk.cc',
   'store/bucket.cc', 'store/completion.cc', 'store/files.cc', 'store/new_object.cc', 'store/part_writer.cc',
   'store/removal.cc', 'store/transfer.cc', 'store/upload.cc', 'store/replaced_rights.cc', 'store/visibility.cc',
-  'store/settings_file.cc',
+  'store/settings_file.cc', 'store/clocks.cc',
   'listing/history_walk.cc', 'listing/version_page.cc',
   'versions/history_directory.cc', 'versions/locked_key.cc', 'versions/lookup.cc', 'lifecycle/pass.cc',
   dependencies: s3_formats_dep, cpp_args: xlator_cpp_args, override_options: jumbo)

@@ -9,6 +9,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/listing/history_walk.h"
 #include "xlators/protocol/s3/model/tags.h"
+#include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/store/upload.h"
 #include "xlators/protocol/s3/versions/locked_key.h"
@@ -174,7 +175,7 @@ class Pass {
       TRY(const Bucket present, reload_settings(upload.bucket()));
       const std::optional<Expiry> expiry = expiry_of(present, upload.description());
       if (!is_due(present, expiry)) return Void{};
-      TRY_VOID(confirm_time(present, expiry->due_s));
+      TRY_VOID(confirm_time(present.files(), expiry->due_s));
       TRY_VOID(upload.remove());
       ++deletions_;
       return Void{};

@@ -156,6 +156,7 @@ Result<Void> LifecycleScheduler::run_pass(const std::string& name, bool is_reque
     is_locked = true;
     TRY(const std::optional<RuledBucket> ruled, find_ruled_bucket(own, name));
     if (!ruled || (!is_requested && !ruled->needs_pass(day_))) return Void{};
+    TRY_VOID(shared_.clock.check());  // a delete marker dates the version below it
     Fields record;
     record.add("began", std::to_string(own.lane().wall_time().sec));
     record.add("rules", ruled->rules_digest());

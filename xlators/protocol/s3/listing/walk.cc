@@ -8,6 +8,7 @@
 #include "core/units.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/history.h"
+#include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/visibility.h"
 
 namespace ashlar::s3 {
@@ -38,7 +39,9 @@ class Walk {
     }
     const bool is_truncated = items_.size() > query_.items_max;
     if (is_truncated) items_.pop_back();
-    for (const Leftover& file : abandoned_) remove_abandoned(file);
+    // If this node's clock is ahead, the files may belong to uploads that are running.
+    if (!abandoned_.empty() && confirm_time(files_.housekeeping(), abandoned_since_s_))
+      for (const Leftover& file : abandoned_) remove_abandoned(file);
     return ListPage{std::move(items_), is_truncated};
   }
 
@@ -189,8 +192,10 @@ class Walk {
     } else {
       TRY(node, files_.housekeeping().find(cursor.directory.inode, name));
     }
-    if (node && node->stat.mtime.sec < files_.lane().wall_time().sec - units::day_s)
-      abandoned_.push_back({cursor.path, Loc::of(cursor.directory.inode, name)});
+    if (!node || node->stat.mtime.sec >= files_.lane().wall_time().sec - units::day_s)
+      return Void{};
+    abandoned_.push_back({cursor.path, Loc::of(cursor.directory.inode, name)});
+    abandoned_since_s_ = std::max(abandoned_since_s_, node->stat.mtime.sec + units::day_s);
     return Void{};
   }
 
@@ -212,7 +217,8 @@ class Walk {
   std::vector<ListItem> items_;
   std::vector<Pending> pending_;
   std::vector<Leftover> abandoned_;
-  std::string last_prefix_;  ///< No further key that begins with it matters.
+  std::int64_t abandoned_since_s_ = 0;  ///< When the last of them became due.
+  std::string last_prefix_;             ///< No further key that begins with it matters.
 };
 
 }  // namespace

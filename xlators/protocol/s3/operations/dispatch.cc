@@ -212,6 +212,7 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   TRY_VOID(check_permitted(exchange, **route));
   TRY_VOID(exchange.admit(exchange.caller()));
   TRY_VOID(check_headers_supported(exchange, request.headers, request.key, operation));
+  if (request.method != "GET" && request.method != "HEAD") TRY_VOID(exchange.shared.clock.check());
   if ((flags & has_document) != 0)
     TRY_VOID(exchange.read_document((flags & has_object_checksum) == 0));
   return (*route)->run(exchange);

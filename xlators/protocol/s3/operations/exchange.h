@@ -10,6 +10,7 @@
 #include "xlators/protocol/s3/listing/continuation.h"
 #include "xlators/protocol/s3/listing/directory_reader.h"
 #include "xlators/protocol/s3/model/content_types.h"
+#include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/part_writer.h"
 #include "xlators/protocol/s3/text/xml_writer.h"
 
@@ -42,6 +43,7 @@ struct SharedState {
 
   Xlator& gateway;
   const Log& log;
+  SlowClockCheck clock{gateway};
   std::shared_ptr<const Settings> settings;
   mutable GfidSequence gfids;
   SharedLimit body_memory{256 << 20};

@@ -7,12 +7,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "core/check.h"
+#include "core/units.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/new_object.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -125,8 +126,11 @@ Result<std::vector<std::string>> names_in(const Files& own, const InodePtr& dire
   return names;
 }
 
-/// Aborts the uploads whose state is older than `time_s`, and removes their directory if empty.
-Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root, std::int64_t time_s) {
+/// Aborts the uploads that are idle at the time `now_s`, or all of them without that time, and
+/// removes their directory if it is empty.
+Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root,
+                              std::optional<std::int64_t> now_s) {
+  constexpr std::int64_t idle_max_s = 7 * units::day_s;
   const Files& files = own.files();
   const std::string name = own.node().stat.gfid.text();
   TRY(const InodePtr directory, find_own_directory(files, root, name));
@@ -134,7 +138,8 @@ Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root, std::int6
   TRY(const std::vector<std::string> ids, names_in(files, directory));
   for (const std::string& id : ids) {
     TRY(const std::optional<Node> node, files.find(directory, id));
-    if (!node || node->stat.mtime.sec >= time_s) continue;
+    if (!node || (now_s && node->stat.mtime.sec >= *now_s - idle_max_s)) continue;
+    if (now_s) TRY_VOID(confirm_time(files, node->stat.mtime.sec + idle_max_s));
     const Result<Void> removed =
         Upload::with(own, id, std::nullopt, [](const Upload& upload) { return upload.remove(); });
     if (!removed && code_of(removed.error()) != codes::no_such_upload) return removed;
@@ -322,10 +327,10 @@ Result<Void> abort_all_uploads(const Bucket& bucket) {
   TRY(const InodePtr root,
       find_own_directory(own.files(), own.files().inodes().root(), state_root_name));
   if (!root) return Void{};
-  return abort_uploads_in(own, root, std::numeric_limits<std::int64_t>::max());
+  return abort_uploads_in(own, root, std::nullopt);
 }
 
-Result<Void> abort_idle_uploads(const Files& files, std::int64_t time_s) {
+Result<Void> abort_idle_uploads(const Files& files, std::int64_t now_s) {
   const Files own = files.housekeeping();
   TRY(const InodePtr root, find_own_directory(own, own.inodes().root(), state_root_name));
   TRY(const std::vector<std::string> names, names_in(own, root));
@@ -335,7 +340,7 @@ Result<Void> abort_idle_uploads(const Files& files, std::int64_t time_s) {
     if (!gfid || gfid->is_null()) continue;
     // A mount may have renamed the bucket, or removed it, in which case only the state is left.
     const Node node{own.inodes().intern(*gfid, S_IFDIR), {.gfid = *gfid, .mode = S_IFDIR}};
-    if (Result<Void> done = abort_uploads_in(Bucket(own, name, node), root, time_s); !done)
+    if (Result<Void> done = abort_uploads_in(Bucket(own, name, node), root, now_s); !done)
       outcome = std::move(done);
   }
   return outcome;

@@ -73,7 +73,9 @@ struct ListedUpload {
 Result<std::vector<ListedUpload>> list_uploads(const Bucket& bucket);
 /// Suspends.
 Result<Void> abort_all_uploads(const Bucket& bucket);
-/// Aborts the uploads in all buckets whose state has not changed since `time_s`. Suspends.
-Result<Void> abort_idle_uploads(const Files& files, std::int64_t time_s);
+/// Aborts the uploads in all buckets whose state has not changed for seven days. Suspends.
+/// now_s   by this node's clock
+/// errors  as confirm_time
+Result<Void> abort_idle_uploads(const Files& files, std::int64_t now_s);
 
 }  // namespace ashlar::s3

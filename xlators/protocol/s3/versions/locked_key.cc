@@ -8,6 +8,7 @@
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/protocol/s3/errors.h"
+#include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/encoding.h"
 #include "xlators/protocol/s3/versions/history_directory.h"
@@ -24,19 +25,6 @@ Result<Void> refusal_if_gone(Result<Void> outcome) {
 }
 
 }  // namespace
-
-Result<Void> confirm_time(const Bucket& bucket, std::int64_t time_s) {
-  const Files& files = bucket.files();
-  Dict xdata;
-  xdata.set_int(locked_objects::not_before, time_s);
-  Result<Void> outcome = files.with_lock(
-      bucket.node().inode, fmt::format("{}-{:x}", own_directory_name, files.lane().random()),
-      [](const Files&) { return Void{}; }, xdata);
-  if (outcome || outcome.error() != Errno::perm) return outcome;
-  files.log().error("the clock of this node is ahead of those of the bricks; set it");
-  return refuse(codes::access_denied,
-                "The date has passed by the gateway's clock, but not by those of the bricks.");
-}
 
 Result<Void> unlink_examined(const Files& files, const Loc& name, Dict xdata) {
   xdata.set_int(unlink_keys::durable_unlink, 1);
@@ -231,7 +219,7 @@ Result<Void> LockedKey::set_legal_hold(const Object& object, bool is_on) {
 
 Result<Void> LockedKey::rely_on_time(std::int64_t time_s) {
   if (not_before_s_ >= time_s) return Void{};
-  TRY_VOID(confirm_time(bucket_, time_s));
+  TRY_VOID(confirm_time(bucket_.files(), time_s));
   not_before_s_ = time_s;
   return Void{};
 }

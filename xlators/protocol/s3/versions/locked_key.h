@@ -97,12 +97,6 @@ class LockedKey {
   bool has_unsynced_steps_ = true;
 };
 
-/// Asks a quorum of bricks whether the time has passed, with a request that changes nothing. If
-/// only the change itself carried the time, a brick with the gateway's wrong clock would accept it,
-/// and heal might spread it.
-/// errors  AccessDenied: their clocks are more than a minute earlier
-Result<Void> confirm_time(const Bucket& bucket, std::int64_t time_s);
-
 /// Durably unlinks the name, if it still leads to `name.inode`.
 /// xdata   of the UNLINK
 /// errors  replace_condition::refusal: the name is gone, or leads to another file
