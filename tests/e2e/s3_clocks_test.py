@@ -1,13 +1,14 @@
-"""One node with a wrong clock cannot make the gateway delete anything early."""
+"""One node or mount with a wrong clock cannot make the gateway delete anything early."""
 
 import time
 
+from e2e.s3_lifecycle_test import has_passed
 from lib import s3
 from lib.case import timeout
 from lib.clocks import DAY, NodeClock
 from lib.pool import PoolVolume, connected, make_pool
 from lib.s3_locks import WITH_LOCK, locked, set_default
-from lib.s3_rules import after_days, rule, set_rules
+from lib.s3_rules import PAST, after_days, rule, set_rules
 from lib.s3_versions import delete_version, put_version
 from lib.s3_wire import entries, refused
 from lib.shell import wait_for, wait_for_daemon
@@ -67,6 +68,22 @@ def test_a_node_whose_clock_is_ahead_deletes_nothing_from_its_own_brick(box):
         set_rules(client, "/bucket", rule("", after_days(30)))
         time.sleep(2)
     assert len(other.listing("/bucket")) == 12
+
+
+@timeout(120)
+def test_a_new_file_from_a_mount_whose_clock_is_behind_does_not_expire(box):
+    volume, _, client, _ = pool_with_gateways(box, 3, "replica", "3")
+    host = box.node()
+    clock = NodeClock(host)
+    with clock.wrong_by(-40 * DAY):
+        mount = clock.mount(volume)
+        for name in ("new", "dated"):
+            (mount / "bucket" / name).write_text("data")
+        assert (mount / "bucket/new").stat().st_ctime < time.time() - 39 * DAY
+        mount.unmount()
+    set_rules(client, "/bucket", rule("", after_days(30)), rule("<Prefix>dated</Prefix>", PAST))
+    wait_for("the pass", lambda: has_passed(volume.bricks[0] / "bucket"), timeout_s=30)
+    assert list(client.listing("/bucket")) == ["new"]
 
 
 @timeout(120)

@@ -4,6 +4,7 @@ import struct
 from contextlib import contextmanager
 from pathlib import Path
 
+from lib.restarts import mount_with
 from lib.shell import run
 
 DAY = 86400
@@ -17,8 +18,13 @@ class NodeClock:
         self._file, library = folder / "shift", folder / "clock.so"
         self._file.write_bytes(bytes(8))
         run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("shifted_clock.c")])
+        self._node, self._launcher = node, ["env", f"LD_PRELOAD={library}", f"CLOCK_SHIFT_FILE={self._file}"]
         node.kill_glusterd()
-        node.start_glusterd(launcher=["env", f"LD_PRELOAD={library}", f"CLOCK_SHIFT_FILE={self._file}"])
+        node.start_glusterd(launcher=self._launcher)
+
+    def mount(self, volume):
+        """Mounts the volume on the node, with a client that has this clock."""
+        return mount_with(volume, node=self._node, launcher=self._launcher)
 
     @contextmanager
     def wrong_by(self, seconds, *clients):

@@ -20,11 +20,12 @@ if __name__ != "__main__":
 KERNEL_MODES = {"resend": (), "abort": ("--fuse-resend=off",)}
 
 
-def mount_with(volume, *words, node=None):
+def mount_with(volume, *words, node=None, launcher=()):
     """Mounts the volume with options of glusterfs itself."""
     node = node or volume.node
     point = node.sandbox.new_mount_point()
-    node.run([node.product.program("glusterfs"), "-s", volume.node.address, "--volfile-id", volume.name, *words, point])
+    node.run([*launcher, node.product.program("glusterfs"), "-s", volume.node.address, "--volfile-id", volume.name,
+              *words, point])
     mount = Mount(node, point)
     node.sandbox.mounts.append(mount)
     return mount

@@ -59,8 +59,14 @@ class KeyExpiry {
     TRY(const Object object, locked_.look_up(*current));
     const Iatt& stat = object.node.stat;
     const Fields tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
-    const std::optional<Expiry> expiry = rules_.of_current(
-        {locked_.key().text(), stat.size, &tags}, std::max(stat.mtime, stat.ctime).sec, day_);
+    const RuleSubject subject{locked_.key().text(), stat.size, &tags};
+    const std::int64_t dated_s = std::max(stat.mtime, stat.ctime).sec;
+    std::optional<Expiry> expiry = rules_.of_current(subject, dated_s, day_);
+    const bool is_from_mount = object.metadata == ObjectMetadata::derived(stat);
+    if (is_from_mount && is_due(bucket_, expiry)) {
+      TRY(const std::int64_t changed_s, last_change_on_bricks(bucket_.files(), object.node.inode));
+      expiry = rules_.of_current(subject, std::max(dated_s, changed_s), day_);
+    }
     if (!is_due(bucket_, expiry)) return Void{};
     TRY_VOID(prepare(*expiry));
     if (bucket_.settings().has_versions())

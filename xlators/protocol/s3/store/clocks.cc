@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "protocol/brick/disk_ctime.h"
 #include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/names.h"
@@ -15,6 +16,8 @@
 
 namespace ashlar::s3 {
 namespace {
+
+constexpr Nanos answer_wait = std::chrono::seconds(5);
 
 std::vector<Xlator*> bricks_below(Xlator& top) {
   std::vector<Xlator*> bricks, pending{&top};
@@ -60,6 +63,34 @@ Result<Void> confirm_time(const Files& files, std::int64_t time_s) {
                 "The date has passed by the gateway's clock, but not by those of the bricks.");
 }
 
+Result<std::int64_t> last_change_on_bricks(const Files& files, const InodePtr& file) {
+  const std::vector<Xlator*> bricks = bricks_below(files.gateway());
+  std::vector<std::int64_t> times_s;
+  std::size_t pending = bricks.size();
+  Condition changed;
+  Nursery questions;
+  for (Xlator* brick : bricks)
+    questions.spawn([&, brick] {
+      // Most bricks do not have the file.
+      const auto reply =
+          FileClient(*brick, {.pid = pids::translator})
+              .send(Getxattr{.loc = Loc::of(file), .name_ = std::string(disk_ctime_xattr.text)});
+      if (const auto time_s = reply ? reply->dict.get_int(disk_ctime_xattr) : std::nullopt)
+        times_s.push_back(*time_s);
+      --pending;
+      changed.notify_all();
+    });
+  changed.wait_until([&] { return pending == 0; }, files.lane().now() + answer_wait);
+  questions.close();
+  if (times_s.empty())
+    return fail(Errno::notconn, "s3", "no brick reports the age of the file; start its bricks");
+  // A clock that was once ahead must not keep the file for ever.
+  const std::int64_t latest_s = files.lane().wall_time().sec + locked_objects::clock_tolerance_s;
+  std::erase_if(times_s, [&](std::int64_t time_s) { return time_s > latest_s; });
+  std::ranges::sort(times_s);
+  return times_s.empty() ? 0 : times_s[times_s.size() / 2];
+}
+
 Result<Void> SlowClockCheck::check() {
   Lane& lane = gateway_.lane();
   const std::int64_t wall_s = lane.wall_time().sec;
@@ -79,7 +110,6 @@ Result<Void> SlowClockCheck::check() {
 
 /// Does not wait for a silent brick once a majority of the nodes agrees. Suspends.
 SlowClockCheck::Tally SlowClockCheck::ask_bricks() const {
-  constexpr Nanos answer_wait = std::chrono::seconds(5);
   std::set<std::string> nodes, answered, ahead;
   const auto tally = [&] { return Tally{nodes.size(), answered.size(), ahead.size()}; };
   std::size_t pending = 0;

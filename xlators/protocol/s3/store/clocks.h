@@ -15,6 +15,13 @@ namespace ashlar::s3 {
 /// errors  AccessDenied: the clocks of a subvolume are more than a minute earlier
 Result<Void> confirm_time(const Files& files, std::int64_t time_s);
 
+/// Returns when the file last changed by the clocks of its bricks, or 0 if they report only future
+/// times. A mount dates files by its own clock, which nothing checks. This is the median of the
+/// bricks' times, so that the heal of one copy does not renew the file. Suspends.
+/// errors  notconn: no brick that has the file answers
+/// cost    a request to each brick of the volume
+Result<std::int64_t> last_change_on_bricks(const Files& files, const InodePtr& file);
+
 /// Keeps a gateway whose clock is behind from dating objects, versions and retentions.
 class SlowClockCheck {
  public:

@@ -44,6 +44,7 @@ class Files : public FileClient {
         log_(&log),
         gfids_(&gfids) {}
 
+  Xlator& gateway() const { return *gateway_; }
   Lane& lane() const { return gateway_->lane(); }
   InodeTable& inodes() const { return gateway_->inodes(); }
   const Log& log() const { return *log_; }
