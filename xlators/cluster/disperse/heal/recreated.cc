@@ -11,6 +11,8 @@ struct Healer::RecreatedObject {
   ChildSet right;     ///< These have the latest version.
   ChildSet fresh;     ///< These have only the empty object that heal created.
   std::uint64_t size = 0;
+  ChildSet unfilled = {};   ///< These are on disks that have been replaced.
+  ChildSet with_data = {};  ///< These have a file that is not empty, in any version.
 };
 
 /// Returns the fresh copies that are still empty, provided that the latest version is empty too.
@@ -22,8 +24,12 @@ struct Healer::RecreatedObject {
 Result<ChildSet> Healer::empty_copies(Call& call, const InodePtr& inode,
                                       const RecreatedObject& found) {
   // A brick that did not answer may have a later version.
-  if (inode->type() == S_IFREG)
-    return found.size == 0 && found.answered == group_.all() ? found.fresh : ChildSet();
+  if (inode->type() == S_IFREG) {
+    if (found.size > 0 || found.answered != group_.all()) return ChildSet();
+    // A lower version can be the later one, and the old disks may be able to complete it.
+    return group_.is_enough(found.with_data | found.unfilled) ? found.fresh - found.unfilled
+                                                              : found.fresh;
+  }
   const bool may_have_names = found.answered == group_.all();
   // So may the bricks that have since lost the object, and together they may have been a quorum.
   // Nothing removes the root.
@@ -98,6 +104,8 @@ Result<Void> Healer::adopt_recreated(Call& call, const InodePtr& inode, const In
     for (const std::size_t child : answered) {
       if (xattrs(child).fits(latest)) found.right.add(child);
       if (xattrs(child).version.is_zero()) found.fresh.add(child);
+      if (xattrs(child).is_unfilled()) found.unfilled.add(child);
+      if (xattrs(child).size > 0) found.with_data.add(child);
     }
     const bool can_help =
         !group_.is_enough(found.right) && group_.is_enough(found.right | found.fresh);

@@ -35,6 +35,9 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
   // Such a fragment has the right version, so it must get the healing bit before it is written.
   for (const std::size_t child : held.damaged())
     if (held.xattrs_of(child).version.data == held.version().data) return std::nullopt;
+  // So must one with a higher version, to which a power loss would otherwise return it.
+  for (const std::size_t child : held.answered() - held.healing())
+    if (held.xattrs_of(child).version.data > held.version().data) return std::nullopt;
   if (!(held.unreadable() - up_to_date).empty()) return std::nullopt;
   const bool is_wanted = there.bytes > 0 && up_to_date != held.locked();
   const ChildSet senders = is_wanted && there.bytes <= content_max

@@ -382,8 +382,9 @@ void HeldLock::wrote(ChildSet done, std::uint64_t size, std::uint64_t step) {
   stored_size_ = size;
   version_.data += step;
   behind_data_ = group_.all() - done;
-  if (size > 0) return;
-  // Every brick can return to an empty file without a sync.
+  // Every brick can return to an empty file without a sync, unless an outdated mark would make a
+  // rollback take the empty fragments for stale ones; see able_to_reach().
+  if (size > 0 || std::exchange(has_outdated_marks_, false)) return;
   base_ = current_point();
   unsynced_since_.reset();
 }

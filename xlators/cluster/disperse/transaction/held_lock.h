@@ -299,6 +299,7 @@ class HeldLock : public SharedLock {
   std::optional<Nanos> unsynced_since_;  // the first write after base_
   bool is_synced_ = false;               // members are marked as synced in the current state
   bool has_incomplete_marks_ = false;    // that sync had a target which may lack it
+  bool has_outdated_marks_ = false;      // a member's mark may say that another is left behind
   bool has_undo_log_ = false;            // a write since base_ has replaced synced bytes
 };
 

@@ -1,5 +1,7 @@
 // Recovers objects on which too few bricks agree after a power loss or a failed sync. Each repair
 // returns true if it has changed bricks, which must then be examined again.
+#include <algorithm>
+#include <array>
 #include <set>
 #include <tuple>
 
@@ -51,15 +53,34 @@ SyncPoint HeldLock::claim_of(std::size_t child) const {
   return point_of(seen_[child].version.data, seen_[child].size);
 }
 
+/// Every brick can empty its fragment. But a truncation that only stale bricks have must not
+/// replace data that the others have changed or synced without them, and that may still be
+/// restored. The versions do not tell which came first, because their steps are random.
 ChildSet HeldLock::able_to_reach(const SyncPoint& point) const {
-  ChildSet children;
-  for (const std::size_t child : answered_ - unknown()) {
+  const ChildSet known = answered_ - unknown();
+  const auto holders_of = [&](const SyncPoint& state) {
+    return known.where([&](std::size_t child) {
+      const Fragment& one = fragments_[child];
+      const bool is_there = one.is_sound() && state == claim_of(child);
+      return is_there || one.durable == state || one.base == state;
+    });
+  };
+  const auto may_be_restored = [&](const std::optional<SyncPoint>& state) {
+    return state && state->size > 0 &&
+           group_.is_enough(holders_of(*state) | (unknown() - without_earlier_state()));
+  };
+  const ChildSet holders = holders_of(point);
+  if (point.size > 0) return holders;
+  for (const std::size_t child : known - holders) {
     const Fragment& one = fragments_[child];
-    const bool is_there = one.is_sound() && point == claim_of(child);
-    if (point.size == 0 || is_there || one.durable == point || one.base == point)
-      children.add(child);
+    if (!one.left_behind.value_or(group_.all()).contains(holders)) continue;
+    if (std::ranges::none_of(std::array{one.durable, one.base, std::optional(claim_of(child))},
+                             may_be_restored))
+      continue;
+    reached("disperse: a rollback does not empty a file that was changed without the empty bricks");
+    return holders;
   }
-  return children;
+  return known;
 }
 
 /// Whether bricks that are down could complete the unharmed fragments in this state.

@@ -61,6 +61,7 @@ void HeldLock::find_base() {
     has_recent_base &= one.base == first.base && one.writes == WriteState::fresh;
     has_undo_log_ |= one.has_undo_log;
     has_incomplete_marks_ |= one.left_behind && (members_ | *one.left_behind) != group_.all();
+    has_outdated_marks_ |= !(one.left_behind.value_or(members_) & members_).empty();
   }
   if (is_durable && !is_synced_) reached("disperse: a checkpoint stands in for the sync of a file");
   if (is_durable || size_ == 0) {
@@ -92,8 +93,9 @@ Result<std::optional<SyncPoint>> HeldLock::base_for_write(std::uint64_t offset, 
                                                           std::uint64_t new_size) {
   if (!has_atomic_writes_) return std::nullopt;
   const bool is_old = unsynced_since_ && group_.lane().now() - *unsynced_since_ > unsynced_age_max;
-  // A file that is emptied needs no rollback point.
-  if (new_size > 0 && (!base_ || is_old || base_->size > size_)) TRY_VOID(sync_internally());
+  // A file that is emptied normally needs no rollback point; see wrote().
+  const bool needs_base = new_size > 0 || has_outdated_marks_;
+  if (needs_base && (!base_ || is_old || base_->size > size_)) TRY_VOID(sync_internally());
   if (!unsynced_since_) unsynced_since_ = group_.lane().now();
   is_synced_ = false;
   has_undo_log_ |= base_ && bytes > 0 && offset < base_->length;

@@ -267,6 +267,132 @@ TEST_F(AbsentBrickTest, TheHighestVersionDoesNotOverrideALaterSyncedChange) {
   }));
 }
 
+/// The file is emptied and rewritten under so many locks that no later change reaches its version.
+/// Only the first bricks keep that through a power loss, and stay away while the others sync more.
+void sync_without_bricks_that_have_emptied(Scene& scene, std::size_t away) {
+  for (int round = 0; round < 30; ++round) {
+    ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd}));
+    scene.write(0, 100);
+    ASSERT_TRUE(scene.client.send(Flush{.fd = scene.fd}));
+  }
+  GroupTest::settle();
+  scene.cut_power_of_all();
+  for (std::size_t brick = away; brick < scene.group.size(); ++brick) {
+    lose(scene.path(brick), scene.synced[brick], Loss::everything);
+    scene.group.start(brick);
+  }
+  this_fiber::sleep_for(10s);
+  scene.content = scene.write(9000, 100);
+  (void)scene.sync();  // reports the lost writes
+  ASSERT_TRUE(scene.sync());
+}
+
+TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotEmptyASyncedFileWhileABrickIsDown) {
+  for (const SimGroup::Plan& plan : {small_group, large_group})
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+      Scene scene(group, {{"background-heals", "0"}});
+      sync_without_bricks_that_have_emptied(scene, plan.redundancy);
+      scene.stop_client();
+      group.stop(plan.bricks - 1);
+      for (std::size_t brick = 0; brick < plan.redundancy; ++brick) group.start(brick);
+      EXPECT_FALSE(read_anew(group));
+      group.start_all();
+      verify_and_heal(group);
+      expect_on_all_bricks(group, scene.content);
+    }));
+}
+
+TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotEmptyASyncedFileAfterASecondPowerLoss) {
+  for (const SimGroup::Plan& plan : {small_group, large_group})
+    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
+      Scene scene(group, {{"background-heals", "0"}});
+      sync_without_bricks_that_have_emptied(scene, plan.redundancy);
+      scene.write(10240, 3000);
+      for (std::size_t brick = plan.redundancy; brick < plan.bricks; ++brick)
+        group.cut_power(brick);
+      scene.stop_client();
+      group.start_all();
+      verify_and_heal(group);
+      expect_on_all_bricks(group, scene.content);
+    }));
+}
+
+/// The sync of the rebuilt fragment is the last change that brick 0 keeps.
+TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotReturnWhenAPowerLossUndoesItsHeal) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    sync_without_bricks_that_have_emptied(scene, 1);
+    group.start(0);
+    auto daemon = start_daemon(group);
+    std::optional<Image> kept;
+    SimGroup::gate(*daemon, 0).on_xdata = [&](Dict& xdata) {
+      if (xdata.contains(disperse_keys::rebuilt)) kept = Image::of(scene.path(0));
+    };
+    this_fiber::sleep_for(12s);
+    daemon->stop();
+    ASSERT_TRUE(kept);
+    scene.write(10240, 3000);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    lose(scene.path(0), *kept, Loss::everything);
+    group.start_all();
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
+/// Brick 0 is stale, and brick 2 starts on a new disk, on which heal has created the file.
+void expect_file_to_await_old_disk(Scene& scene) {
+  const std::string fragment = Image::of(scene.path(1)).data;
+  scene.group.stop(2);
+  put_data(scene.path(2), "");
+  Image{.xattrs = {{"trusted.ec.version", std::string(16, '\0')},
+                   {"trusted.ec.size", std::string(8, '\0')},
+                   {"trusted.ec.dirty", '\x20' + std::string(15, '\0')},
+                   {"trusted.ec.synced", ""}}}
+      .restore_xattrs(scene.path(2));
+  scene.group.start_all();
+  auto daemon = GroupTest::start_daemon(scene.group);
+  this_fiber::sleep_for(12s);
+  daemon->stop();
+  EXPECT_FALSE(read_anew(scene.group));
+  EXPECT_TRUE(Image::of(scene.path(1)).data == fragment);
+}
+
+TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotEmptyAFileThatAReplacedDiskMayComplete) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    sync_without_bricks_that_have_emptied(scene, 1);
+    scene.stop_client();
+    Image{.xattrs = {{"trusted.ec.size", std::string(8, '\0')}}}.restore_xattrs(scene.path(0));
+    expect_file_to_await_old_disk(scene);
+  }));
+}
+
+/// The mark of brick 1 still says that brick 0 was left behind, although heal has repaired it.
+TEST_F(AbsentBrickTest, ABrickWhoseHealOthersHaveNotRecordedEmptiesAFileOnlyAfterASync) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group);
+    group.stop(0);
+    settle();
+    scene.content = scene.write(9000, 100);
+    ASSERT_TRUE(scene.sync());
+    group.start(0);
+    verify_and_heal(group);
+    Image kept = Image::of(scene.path(1));
+    SimGroup::gate(*scene.graph, 1).after = [&](std::string_view fop) {
+      if (fop == Fsync::name) kept = Image::of(scene.path(1));
+      return Errno::ok;
+    };
+    ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd}));
+    scene.cut_power_of_all();
+    scene.stop_client();
+    lose(scene.path(1), kept, Loss::everything);
+    group.start(0);
+    group.start(1);
+    EXPECT_TRUE(read_anew(group) == "");
+  }));
+}
+
 /// One fragment can be all zeros although the file is not. A migration skips what counts as a hole.
 TEST_F(AbsentBrickTest, TooFewBricksDoNotReportAHole) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
