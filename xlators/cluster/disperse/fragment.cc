@@ -71,7 +71,8 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
     const bool is_lost =
         state == WriteState::lost || (state == WriteState::unknown && fragment.is_short);
     fragment.is_suspect = is_lost && claimed.size > 0;
-    if (fragment.is_unverified && !is_in_cache(state)) fragment.durable = claimed;
+    // A rollback must spare what a checkpoint has covered as it spares synced data.
+    if (!is_in_cache(state)) fragment.durable = claimed;
   }
   if (!fragment.is_sound()) fragment.durable.reset();
   if (fragment.base && length < fragment.base->length) fragment.base.reset();

@@ -368,6 +368,20 @@ TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotEmptyAFileThatAReplacedDiskMay
   }));
 }
 
+TEST_F(AbsentBrickTest, CheckpointedWritesThatAReplacedDiskMayCompleteAreNotRolledBack) {
+  for (const bool is_rewritten : {false, true})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      group.cut_power(0);
+      settle();
+      EXPECT_TRUE(!is_rewritten || scene.client.send(Ftruncate{.fd = scene.fd}));
+      scene.write(9216, 3000);
+      scene.stop_client();
+      this_fiber::sleep_for(130s);
+      expect_file_to_await_old_disk(scene);
+    }));
+}
+
 /// The mark of brick 1 still says that brick 0 was left behind, although heal has repaired it.
 TEST_F(AbsentBrickTest, ABrickWhoseHealOthersHaveNotRecordedEmptiesAFileOnlyAfterASync) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
