@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "xlators/storage/posix/data/data.h"
+#include "xlators/storage/posix/fragments/fragment_sync.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -55,7 +56,7 @@ Result<Truncate::Reply> Posix::serve(Call& call, Truncate& op) {
   });
 }
 
-/// cost  3 syscalls
+/// cost  3 syscalls, and those of forget_base() to empty a file
 Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
   if (!op.fd) return raise(Errno::badf);
   if (!is_range(op.offset, 0)) return raise(Errno::inval);
@@ -63,6 +64,10 @@ Result<Ftruncate::Reply> Posix::serve(Call& call, Ftruncate& op) {
   return offload_brief([&]() -> Result<PrePostReply> {
     TRY_VOID(target.resolve_open());
     PrePostReply reply{.prestat = target.iatt()};
+    if (op.offset == 0 && reply.prestat.size > 0) {
+      const std::lock_guard lock(target.object().update);
+      TRY_VOID(forget_base(target.node()));
+    }
     if (const Errno cut = target.data().truncate(op.offset); cut != Errno::ok)
       return fail(cut, name());
     TRY(reply.poststat, target.iatt_after(call));

@@ -167,6 +167,13 @@ Result<Void> renew_stamp(const Brick& brick, const Gfid& gfid, const Node& file)
   return mark ? store_stamped_mark(brick, gfid, file, SyncMark(*mark), *mark, false) : Void{};
 }
 
+Result<Void> forget_base(const Node& file) {
+  TRY(std::optional<SyncMark> mark, read_sync_mark(file));
+  if (!mark || !mark->base || mark->base->length == 0) return Void{};
+  mark->base.reset();
+  return store_mark(file, *mark);
+}
+
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks) {
   TRY(std::optional<SyncMark> mark, read_sync_mark(file));
   if (!mark || mark->synced || !mark->left_behind) return Void{};

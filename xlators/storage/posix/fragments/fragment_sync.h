@@ -40,6 +40,10 @@ Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, 
                                           std::span<const write_ranges::Range> ranges);
 /// Before the rollback of such a write, which changes the data too. cost and errors  as above
 Result<Void> renew_stamp(const Brick& brick, const Gfid& gfid, const Node& file);
+/// Before a file is emptied: if it is a fragment, removes the base from its mark. Otherwise the
+/// fragment could grow again without a write, and pass its zeros for the bytes of that base.
+/// cost  1 syscall, and 1 more for such a fragment
+Result<Void> forget_base(const Node& file);
 /// Records that these bricks have missed the last write, unless a sync has followed it.
 Result<Void> add_left_behind(const Node& file, std::uint64_t bricks);
 /// Before the data version rises without a write: if the fragment is on the disk, records its

@@ -317,6 +317,31 @@ TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotEmptyASyncedFileAfterASecondPo
     }));
 }
 
+/// Brick 0 has the length of the synced file again, but not the write that records the new size.
+TEST_F(AbsentBrickTest, AFragmentThatWasEmptiedAndExtendedDoesNotPassForTheSyncedOne) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"background-heals", "0"}});
+    ASSERT_TRUE(scene.client.send(Ftruncate{.fd = scene.fd}));
+    die_during(scene, Write::name, {0, 1, 2});
+    EXPECT_FALSE(scene.client.send(Ftruncate{.fd = scene.fd, .offset = scene.content.size()}));
+    scene.cut_power_of_all();
+    scene.stop_client();
+    for (const std::size_t brick : {1U, 2U}) {
+      lose(scene.path(brick), scene.synced[brick], Loss::everything);
+      group.start(brick);
+    }
+    auto graph = group.start_client();
+    GroupClient client(*graph, 2);
+    settle();
+    EXPECT_TRUE(client.write(open_file(client, "f"), 9216, noise(3000)));
+    scene.cut_power_of_all();
+    graph->stop();
+    group.start_all();
+    verify_and_heal(group);
+    expect_on_all_bricks(group, scene.content);
+  }));
+}
+
 /// The sync of the rebuilt fragment is the last change that brick 0 keeps.
 TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotReturnWhenAPowerLossUndoesItsHeal) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
