@@ -5,6 +5,7 @@ import errno
 import os
 import random
 import signal
+import time
 
 from lib import recovery, trees, xattr_form
 from lib.case import only_ashlar, timeout
@@ -289,6 +290,25 @@ def two_bricks_lose_power_in_turn(box, form, file_system, options=()):
     trees.assert_same(tree_of(model), fresh_tree(volume))
 
 
+def the_source_of_a_heal_loses_power(box, form, file_system, options=()):
+    """If its blame came back, heal would copy the source over the brick that has kept the last write."""
+    volume, mount = start(box, form, file_system, options)
+    write(mount / "file", b"first")
+    time.sleep(3)  # otherwise the directory needs heal too, whose sync hides the fault
+    volume.sync()
+    volume.kill_brick(signal.SIGTERM, 1)
+    write(mount / "file", b" second", at=5)
+    volume.start("force")
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    volume.wait_until_healed()
+    write(mount / "file", b" third", at=12)
+    mount.unmount()
+    volume.lose_power(0)
+    volume.restore_power(0)
+    volume.wait_until_healed()
+    assert [(brick / "file").read_bytes() for brick in volume.bricks[:2]] == [b"first second third"] * 2
+
+
 def test_fsync_fails_if_only_a_brick_that_missed_the_write_kept_its_power(box):
     volume, mount = start(box, "replica2", "xfs")
     write(mount / "file", content("old", 30_000), sync=os.fsync)
@@ -399,6 +419,8 @@ def add_tests():
             add_test(the_index_finds_the_lost_changes, form, file_system, (row + column) % 2 == 1)
     for form in ("replica3", "arbiter", "disperse"):
         add_test(two_bricks_lose_power_in_turn, form, "xfs", False)
+    for file_system in ("xfs", "btrfs"):
+        add_test(the_source_of_a_heal_loses_power, "arbiter", file_system, False)
     for form, file_system in (("replica3", "xfs"), ("disperse", "ext4")):
         for scenario in (all_bricks_lose_power, one_brick_loses_power, the_index_finds_the_lost_changes):
             add_test(scenario, form, file_system, False, has_user_xattrs=True)

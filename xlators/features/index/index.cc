@@ -41,6 +41,14 @@ bool raises(const DictValue& counters, bool is_64) {
   return false;
 }
 
+/// True if the operand decreases one of its big-endian counters of 32 bits.
+bool lowers(const DictValue& counters) {
+  const std::string bytes = on_disk(counters);
+  for (std::size_t at = 0; at + 4 <= bytes.size(); at += 4)
+    if ((bytes[at] & 0x80) != 0) return true;
+  return false;
+}
+
 std::string both(const std::string& first, const std::string& second) {
   return first + ',' + second;
 }
@@ -350,6 +358,7 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
       if (!watchlist(kind).includes(key.text())) continue;
       plan.is_watched[kind] = true;
       plan.is_raised[kind] |= raises(operand, is_64);
+      plan.withdraws_blame |= kind == pending_index && !is_64 && lowers(operand);
     }
   }
   if (is_64 && !plan.is_watched[pending_index]) return {};
@@ -414,7 +423,23 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
     interrupted_.insert(keep->gfid());
   // If a power loss erased the blame, the replica that is behind would pass for a good one.
   if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));
+  has_withdrawn_blame_ |= plan.withdraws_blame;
+  if (plan.withdraws_blame && counts_[pending_index] == 0) finalize_withdrawals();
   return reply;
+}
+
+/// The next call repeats a sync that has failed.
+void Index::finalize_withdrawals() {
+  if (!recovery_.is_started()) return;
+  const Shield shield;
+  const std::lock_guard turn(finalizing_);
+  if (!std::exchange(has_withdrawn_blame_, false)) return;
+  if (const Result<Void> synced = sync_object(inodes().root()); !synced) {
+    has_withdrawn_blame_ = true;
+    log_.warning("cannot sync the results of self-heal: {}; check the brick's disk",
+                 describe(synced.error()));
+  }
+  peer_counts_.outdate();
 }
 
 bool Index::begins_blame(const Dict& operands, const Dict& results) const {
@@ -613,7 +638,11 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
   if (op.op == recovery_keys::trim_recent_ipc && recovery_.is_started())
     recovery_.compare_clocks(op.xdata);
-  if (PeerCounts::is_request(op)) return peer_counts_.answer(op);
+  if (PeerCounts::is_request(op)) {
+    // A handshake must not wait for the disk.
+    if (!PeerCounts::is_handshake(op)) finalize_withdrawals();
+    return peer_counts_.answer(op);
+  }
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())

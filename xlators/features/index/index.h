@@ -116,7 +116,7 @@ class Index final : public Xlator {
   struct Plan {
     std::array<bool, 2> is_watched{}, is_raised{};
     std::string name_added, name_removed;
-    bool purges = false;
+    bool purges = false, withdraws_blame = false;
     bool is_empty() const {
       return !is_watched[0] && !is_watched[1] && name_added.empty() && name_removed.empty() &&
              !purges;
@@ -147,6 +147,11 @@ class Index final : public Xlator {
   /// Whether the xattrop took a counter that blames a replica from zero.
   bool begins_blame(const Dict& operands, const Dict& results) const;
   Result<Void> sync_object(const InodePtr& inode);
+  /// Ensures that the blame which has been withdrawn so far cannot return unnoticed. Heal would
+  /// believe it, and overwrite the other replica with one that has lost its later changes. A sync
+  /// rules that out for a power loss, and higher counts reveal an earlier snapshot of the disk.
+  /// cost  0, or 1 commit of the journal. Suspends.
+  void finalize_withdrawals();
   /// Sends the fop down by `send`, and adds recovery_keys::unverified_since where it is asked for.
   template <class F, class Send>
   Result<typename F::Reply> with_recovery_state(F& op, Send send) {
@@ -226,6 +231,8 @@ class Index final : public Xlator {
   std::map<std::pair<Gfid, std::string>, Xattrop> late_marks_;
   Recovery recovery_{lane(), log_};
   PeerCounts peer_counts_{lane(), log_, [this] { return recovery_.become_reverted(); }};
+  bool has_withdrawn_blame_ = false;  ///< Since finalize_withdrawals() last began its sync.
+  Mutex finalizing_;
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
   std::array<VirtualDirectory, index_kinds> tops_;

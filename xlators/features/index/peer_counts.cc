@@ -73,6 +73,14 @@ bool PeerCounts::is_request(const Ipc& op) {
   return op.op == peer_counts::query_ipc || op.op == peer_counts::update_ipc;
 }
 
+bool PeerCounts::is_handshake(const Ipc& op) {
+  return !op.xdata.contains(peer_counts::step) && !op.xdata.contains(peer_counts::renew);
+}
+
+void PeerCounts::outdate() {
+  for (auto& [name, pair] : pairs_) pair.is_outdated = true;
+}
+
 Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
   if (path_.empty()) return fail(Errno::nosys);
   const std::string name(op.xdata.get_text(peer_counts::pair).value_or(""));
@@ -102,7 +110,7 @@ std::optional<std::int64_t> PeerCounts::own_count(const Pair& pair) const {
 }
 
 bool PeerCounts::is_raise_due(const Pair& pair, Occasion occasion) const {
-  if (!pair.raised_at) return true;
+  if (!pair.raised_at || pair.is_outdated) return true;
   const bool is_wanted =
       occasion == Occasion::renewal || (occasion == Occasion::step && pair.steps_left == 0);
   return is_wanted && lane_.now() - *pair.raised_at >= renewal_interval_min;
@@ -131,6 +139,7 @@ void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, Occ
     const std::int64_t range = std::max(pair.wanted.own, of_peer.seen) / counts_per_range + 1;
     pair.wanted.own = (range + 1) * counts_per_range - 1;
     pair.raised_at = pair.stepped_at = lane_.now();
+    pair.is_outdated = false;
   } else if (is_step_due(pair, occasion)) {
     --pair.steps_left;
     pair.stepped_at = lane_.now();

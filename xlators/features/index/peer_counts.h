@@ -28,6 +28,10 @@ class PeerCounts {
   void load(const std::string& directory);
 
   static bool is_request(const Ipc& op);
+  /// Whether the request belongs to a client's handshake, and not to a self-heal daemon's routine.
+  static bool is_handshake(const Ipc& op);
+  /// Makes the next exchange with each peer raise the count, however recent the last raise is.
+  void outdate();
   /// Suspends. errors  inval: the request is malformed · nosys: load() has not been called
   Result<Ipc::Reply> answer(const Ipc& op);
 
@@ -42,6 +46,7 @@ class PeerCounts {
     std::int64_t steps_left = 0;  ///< The brick shows a count that is this far below `stored.own`.
     Nanos stepped_at{0};
     std::optional<Nanos> raised_at;  ///< By this process.
+    bool is_outdated = false;        ///< See outdate().
     bool has_shown_revert = false;   ///< Until the count has caught up with the peer's.
     bool is_revert_unrecorded = false;
 

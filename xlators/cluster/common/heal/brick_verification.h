@@ -25,7 +25,8 @@ class BrickVerification {
   ///         brick lost more · canceled · a child's
   Result<std::size_t> run();
 
-  /// Tells the bricks that all of them are verified (recovery_keys::trim_recent_ipc). Suspends.
+  /// Tells the bricks that all of them are verified (recovery_keys::trim_recent_ipc), which also
+  /// renews their peer_counts. Suspends.
   void trim_recent_changes();
 
  private:

@@ -73,6 +73,7 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
         group_.log().warning("cannot read the heal index of {}; the next sweep retries: {}",
                              group_[child].xlator->name(), describe(swept.error()));
       healed = swept.value_or(0);
+      if (healed > 0) renew_counts();
       if (swept && healed == 0) healed = clean_up();
       if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
     }
@@ -115,6 +116,15 @@ Result<Void> HealDaemon::verify_bricks(BrickVerification& verification) {
   group_.log().info("the bricks are verified; {} objects had changed recently", compared);
   wake();
   return Void{};
+}
+
+/// A snapshot from before a heal has blame that is no longer valid, so it must not pass for a disk
+/// that has only lost power. If a brick is down or unverified, verify_bricks() does this later.
+void HealDaemon::renew_counts() {
+  if (group_.up() != group_.all()) return;
+  BrickVerification verification(group_, work_);
+  const Result<ChildSet> unverified = verification.find_unverified();
+  if (unverified && unverified->empty()) verification.trim_recent_changes();
 }
 
 void HealDaemon::crawl_when_asked(std::size_t child) {

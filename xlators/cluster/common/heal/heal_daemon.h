@@ -140,6 +140,7 @@ class HealDaemon {
   void sweep_when_woken(std::size_t child);
   void verify_when_woken();
   Result<Void> verify_bricks(BrickVerification& verification);
+  void renew_counts();
   void crawl_when_asked(std::size_t child);
   void heal_trash_when_due(std::size_t child);
   Result<Void> heal_trash(std::size_t child);

@@ -259,6 +259,24 @@ TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothing) {
     });
 }
 
+/// After a mere power loss, the blame would be valid, and heal would copy the old data.
+TEST_F(RevertedBrickTest, ASnapshotOfARunningBrickIsNoticedOnceItsBlameIsHealed) {
+  for (const SimGroup::Plan& plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}})
+    with(plan, [&] {
+      SCOPED_TRACE(fmt::format("{} {}", plan.bricks, plan.has_arbiter));
+      restart(1, [&] { rewrite("second"); });
+      back_up(0);
+      run_daemon(5s);
+      rewrite("third");
+      group->cut_power(0);
+      restart(0, [&] { restore(0); });
+      EXPECT_EQ(reverted(), "0");
+      run_daemon();
+      EXPECT_EQ(read_file(group->path(1) + "/rewritten"), "third");
+    });
+}
+
 TEST_F(RevertedBrickTest, BricksThatGoBackTogetherStayVerified) {
   with({}, [&] {
     for (const auto copy : {&RevertedBrickTest::back_up, &RevertedBrickTest::restore}) {
