@@ -115,6 +115,30 @@ def test_a_reverted_server_of_a_dispersed_volume(box: Sandbox) -> None:
 
 
 @timeout(180)
+def test_a_snapshot_from_before_the_volume_got_replicas(box: Sandbox) -> None:
+    volume, model, snapshot = start(box, "single"), box.local("model"), box.local("snapshot") / "image"
+    mount = volume.node.mount(volume.node, volume.name)
+    for top in (model, mount.path):
+        fill(top)
+    mount.unmount()
+    copy_disk(volume, volume.disks[0].image, snapshot)
+    volume.bricks.append(box.new_store() / "brick")
+    volume.node.gluster("volume", "add-brick", volume.name, "replica", "2", volume.brick_name(1), "force")
+    volume.wait_until_healed()
+    mount = volume.node.mount(volume.node, volume.name)
+    for top in (model, mount.path):
+        change(top)
+    mount.unmount()
+    volume.wait_until_healed()
+    assert alarms(volume) == 0
+    copy_disk(volume, snapshot, volume.disks[0].image)
+    assert_new_mount_has(model, volume)
+    volume.wait_until_healed()
+    volume.kill_brick(signal.SIGTERM, 1)
+    assert_new_mount_has(model, volume)
+
+
+@timeout(180)
 def test_a_backup_of_a_running_brick_is_restored_onto_the_same_mount(box: Sandbox) -> None:
     volume, model = start(box, "replica3"), box.local("model")
     brick, backup = volume.bricks[0], volume.disks[0].path / "backup"

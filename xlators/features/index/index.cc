@@ -2,6 +2,7 @@
 #include "index.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <limits>
@@ -78,6 +79,10 @@ Result<Void> Index::init() {
     return raise(Errno::inval,
                  "option index-base is not set; name the directory of the index, "
                  "BRICK/.glusterfs/indices");
+  // Only a brick process creates this directory, and GlusterFS's does so too.
+  const std::string sign_of_use =
+      fmt::format("{}/{}", options_.base, directory_of(IndexKind::entry_changes));
+  const bool has_served = offload([&] { return ::access(sign_of_use.c_str(), F_OK) == 0; });
   TRY_VOID(make_directories());
   TRY_VOID(link_deferred_entries());
   TRY_VOID(recount(pending_index));
@@ -98,7 +103,7 @@ Result<Void> Index::init() {
     event.xdata.set_int(lag::heal_due, 1);
     notify_parents(event);
   };
-  peer_counts_.load(options_.base);
+  peer_counts_.load(options_.base, has_served, options_.replicas);
   return recovery_.start(
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),

@@ -36,8 +36,9 @@ bool PeerCounts::Pair::needs_store() const {
          wanted.seen / counts_per_range != stored.seen / counts_per_range;
 }
 
-void PeerCounts::load(const std::string& directory) {
+void PeerCounts::load(const std::string& directory, bool has_served, const std::string& replicas) {
   path_ = directory + "/peer-counts";
+  if (is_pair_name(replicas)) first_set_ = replicas;
   const Result<std::string> text = offload([&] { return read_file(path_); });
   if (text || text.error() != Errno::noent) {
     if (text && (text->empty() || decode(*text))) return;
@@ -47,10 +48,11 @@ void PeerCounts::load(const std::string& directory) {
     return;
   }
   const std::string record = directory + '/' + RecoveryRecord::file_name;
-  predates_counts_ = offload([&] { return ::access(record.c_str(), F_OK) == 0; });
+  predates_counts_ = has_served || offload([&] { return ::access(record.c_str(), F_OK) == 0; });
   if (predates_counts_) return;
-  // An empty file stands for a new brick. The creation of the record makes its name durable.
-  if (const Errno made = offload([&] { return replace_file(path_, "", SyncPolicy::none); });
+  // The creation of the record makes the file's name durable.
+  const std::string first = encode({});
+  if (const Errno made = offload([&] { return replace_file(path_, first, SyncPolicy::contents); });
       made != Errno::ok)
     log_.warning("cannot create {}: {}", path_, describe(made));
 }
@@ -60,6 +62,7 @@ bool PeerCounts::decode(const std::string& text) {
   std::string word;
   if (!(words >> word >> predates_counts_) || word != "predates-counts") return false;
   while (words >> word && word != "end") {
+    if (word == "first-set" && words >> first_set_) continue;
     Counts counts;
     if (!(words >> counts.own >> counts.seen) || !is_peer_count(counts.own) ||
         !is_peer_count(counts.seen))
@@ -67,6 +70,14 @@ bool PeerCounts::decode(const std::string& text) {
     pairs_[word].stored = pairs_[word].wanted = counts;
   }
   return word == "end";
+}
+
+std::string PeerCounts::encode(const std::map<std::string, Pair>& pairs) const {
+  std::string text = fmt::format("predates-counts {:d}\n", predates_counts_);
+  if (!first_set_.empty()) text += fmt::format("first-set {}\n", first_set_);
+  for (const auto& [name, pair] : pairs)
+    text += fmt::format("{} {} {}\n", name, pair.wanted.own, pair.wanted.seen);
+  return text + "end\n";
 }
 
 bool PeerCounts::is_request(const Ipc& op) {
@@ -86,7 +97,7 @@ Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
   const std::string name(op.xdata.get_text(peer_counts::pair).value_or(""));
   const Counts of_peer{.own = op.xdata.get_int(peer_counts::own).value_or(0),
                        .seen = op.xdata.get_int(peer_counts::seen).value_or(0)};
-  if (!is_pair_name(name) || name == "end" || !is_peer_count(of_peer.own) ||
+  if (!is_pair_name(name) || name == "end" || name == "first-set" || !is_peer_count(of_peer.own) ||
       !is_peer_count(of_peer.seen))
     return fail(Errno::inval, {}, "the request has no valid pair of bricks or counts");
   if (pairs_.size() >= pairs_max && !pairs_.contains(name))
@@ -97,15 +108,23 @@ Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
   if (op.op == peer_counts::update_ipc) update(name, pairs_[name], of_peer, occasion);
   const Pair pair = pairs_.contains(name) ? pairs_.at(name) : Pair{};
   Ipc::Reply reply;
-  if (const auto own = own_count(pair)) reply.xdata.set_int(peer_counts::own, *own);
+  if (const auto own = own_count(name, pair)) reply.xdata.set_int(peer_counts::own, *own);
   reply.xdata.set_int(peer_counts::seen, pair.wanted.seen);
   if (is_raise_due(pair, occasion) || is_step_due(pair, occasion) || pair.needs_store())
     reply.xdata.set_int(peer_counts::is_due, 1);
   return reply;
 }
 
-std::optional<std::int64_t> PeerCounts::own_count(const Pair& pair) const {
-  if (pair.has_shown_revert || (pair.stored.own == 0 && !predates_counts_)) return std::nullopt;
+/// Whether the peer may have seen the counts of a brick that this one has replaced.
+bool PeerCounts::may_inherit_count(std::string_view name) const {
+  if (predates_counts_) return false;
+  const std::string_view peer = name.substr(name.rfind('/') + 1);
+  return first_set_.empty() || fmt::format(",{},", first_set_).contains(fmt::format(",{},", peer));
+}
+
+std::optional<std::int64_t> PeerCounts::own_count(std::string_view name, const Pair& pair) const {
+  if (pair.has_shown_revert || (pair.stored.own == 0 && may_inherit_count(name)))
+    return std::nullopt;
   return pair.stored.own - pair.steps_left;
 }
 
@@ -123,7 +142,7 @@ bool PeerCounts::is_step_due(const Pair& pair, Occasion occasion) const {
 
 void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, Occasion occasion) {
   pair.wanted.seen = std::max(pair.wanted.seen, of_peer.own);
-  if (const auto own = own_count(pair); own && *own < of_peer.seen) {
+  if (const auto own = own_count(name, pair); own && *own < of_peer.seen) {
     reached("recovery: a brick has gone back in time");
     log_.warning(
         "the brick has gone back in time, as after a restore from a snapshot or a backup: its "
@@ -151,16 +170,15 @@ void PeerCounts::update(const std::string& name, Pair& pair, Counts of_peer, Occ
 void PeerCounts::store() {
   const std::scoped_lock turn(storing_);
   const std::map<std::string, Pair> written = pairs_;
-  std::string text = fmt::format("predates-counts {:d}\n", predates_counts_);
+  const std::string text = encode(written);
   bool has_changed = false;
   for (const auto& [name, pair] : written) {
     invariant(pair.wanted.own >= pair.stored.own, "a brick's count for a peer never falls");
-    text += fmt::format("{} {} {}\n", name, pair.wanted.own, pair.wanted.seen);
     has_changed |= pair.needs_store();
   }
   if (!has_changed) return;
   const Errno stored =
-      offload([&] { return replace_file(path_, text + "end\n", SyncPolicy::contents_and_name); });
+      offload([&] { return replace_file(path_, text, SyncPolicy::contents_and_name); });
   if (!std::exchange(has_store_failed_, stored != Errno::ok) && has_store_failed_)
     log_.warning("cannot write {}: {}; until a retry succeeds, a restored brick may go unnoticed",
                  path_, describe(stored));

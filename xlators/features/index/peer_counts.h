@@ -25,7 +25,9 @@ class PeerCounts {
 
   /// Reads the file. Must precede Recovery::start(), whose record shows that a brick is not new.
   /// Suspends.
-  void load(const std::string& directory);
+  /// has_served  a brick process of any product has used the directory before
+  /// replicas    the names of the set's bricks, separated by commas; empty if they cannot change
+  void load(const std::string& directory, bool has_served, const std::string& replicas);
 
   static bool is_request(const Ipc& op);
   /// Whether the request belongs to a client's handshake, and not to a self-heal daemon's routine.
@@ -54,7 +56,9 @@ class PeerCounts {
   };
 
   bool decode(const std::string& text);
-  std::optional<std::int64_t> own_count(const Pair& pair) const;
+  std::string encode(const std::map<std::string, Pair>& pairs) const;
+  bool may_inherit_count(std::string_view name) const;
+  std::optional<std::int64_t> own_count(std::string_view name, const Pair& pair) const;
   bool is_raise_due(const Pair& pair, Occasion occasion) const;
   bool is_step_due(const Pair& pair, Occasion occasion) const;
   void update(const std::string& name, Pair& pair, Counts of_peer, Occasion occasion);
@@ -67,6 +71,8 @@ class PeerCounts {
   /// The brick has served before it had this file. A new brick, in contrast, may have replaced
   /// another one, and continues the counts that its peers have seen of that one.
   bool predates_counts_ = false;
+  /// The replicas at the brick's first start. A peer that has joined later knows no other brick.
+  std::string first_set_;
   bool has_store_failed_ = false;
   std::map<std::string, Pair> pairs_;
   Mutex storing_;

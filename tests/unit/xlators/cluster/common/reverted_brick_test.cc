@@ -194,6 +194,21 @@ TEST_F(RevertedBrickTest, ABackupFromAReleaseWithoutCountsIsNoticed) {
   });
 }
 
+/// GlusterFS keeps no recovery record either, so only its heal index tells it from a new brick.
+TEST_F(RevertedBrickTest, ABackupFromGlusterFsIsNoticed) {
+  with({}, [&] {
+    group->stop_all();
+    for (std::size_t brick = 0; brick < 3; ++brick)
+      for (const char* name : {"peer-counts", "recovery"}) fs::remove(index_file(brick, name));
+    back_up(0);
+    group->start_all();
+    settle();
+    EXPECT_EQ(reverted(), "") << "the move to Ashlar";
+    restart(0, [&] { restore(0); });
+    EXPECT_EQ(reverted(), "0");
+  });
+}
+
 TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
   with({}, [&] {
     restart(0, [&] { back_up(0); });
