@@ -39,6 +39,7 @@ struct MissingBlame {
   ChildSet blamed;  ///< Those with a counter in `pending` that is not zero.
   ChildSet merged;  ///< Those that get the dirty count of a directory whose names are merged.
   bool must_wait = false;
+  bool needs_thin_arbiter = false;  ///< Only its record can tell whether some blame is outdated.
 };
 
 /// The replicas that heal could take as its source. Where all are blamed, it may still find some.
@@ -61,7 +62,14 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaS
                        ChangeType type) {
   const Witnesses witnesses = witnesses_of(seen);
   const ChildSet sources = possible_sources(group, witnesses, type);
-  const Judgement judgement = judge_unverified(seen, sources, group.arbiters(), type);
+  Judgement judgement = judge_unverified(seen, sources, group.arbiters(), type);
+  // A dispute must not be stored here. Heal takes two replicas that blame each other for equally
+  // good, unless the thin arbiter backs the blame of one.
+  if (judgement.is_disputed && group.thin_arbiter() != nullptr) {
+    const Vote vote = group.thin_arbiter()->vote();
+    missing.needs_thin_arbiter |= vote.leader.empty() && !vote.is_clean;
+    judgement.is_disputed = !(vote.leader & judgement.distrusted).empty();
+  }
   missing.must_wait = missing.must_wait || judgement.must_wait;
   const auto blame = [&](ChildSet children, ChangeType word) {
     for (const std::size_t child : children) {
@@ -176,7 +184,15 @@ bool is_blame_missing(const Group& group, const ReplicaStates& seen) {
 
 Result<Void> blame_unverified(Group& group, const InodePtr& inode, const ReplicaStates& seen,
                               BlameSync sync) {
-  const MissingBlame missing = find_missing_blame(group, seen);
+  MissingBlame missing = find_missing_blame(group, seen);
+  if (missing.needs_thin_arbiter) {
+    group.thin_arbiter()->inquire();
+    missing = find_missing_blame(group, seen);
+  }
+  if (missing.needs_thin_arbiter)
+    return group.raise(Errno::notconn,
+                       "a brick has gone back in time, and only the thin arbiter can tell whether "
+                       "its replica is the good one; start the thin arbiter");
   if (missing.must_wait)
     return group.raise(Errno::notconn,
                        "the only replica that is up is on a brick that stopped uncleanly; start "

@@ -53,8 +53,8 @@ enum class BlameSync : std::uint8_t { at_once, with_next_checkpoint };
 
 /// Blames the distrusted replicas of the object, and asks for a full comparison of directories that
 /// must be merged. No lock is needed: blame only grows here, and it precedes every change.
-/// cost  up to 2 round trips. Suspends.
-/// errors  notconn: see Judgement::must_wait · a child's
+/// cost  up to 2 round trips, and an inquiry if a thin arbiter must decide a dispute. Suspends.
+/// errors  notconn: see Judgement::must_wait, or the thin arbiter is silent · a child's
 Result<Void> blame_unverified(Group& group, const InodePtr& inode, const ReplicaStates& seen,
                               BlameSync sync);
 

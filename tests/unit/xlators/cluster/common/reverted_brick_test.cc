@@ -274,6 +274,32 @@ TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothing) {
     });
 }
 
+/// The thin arbiter backs neither brick's blame, which does not make the two replicas equally good.
+TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothingBesideAThinArbiter) {
+  with({.has_thin_arbiter = true}, [&] {
+    restart(1, [&] {
+      rewrite("the second text");
+      restart(0, [&] { back_up(0); });
+    });
+    run_daemon();
+    rewrite("third");
+    restart(0, [&] { restore(0); });
+    const auto daemon = start_daemon(*group);
+    // The comparison takes no locks, so it ends before the heal of the file begins.
+    SimGroup::gate(*daemon, 0).before = [](std::string_view fop) {
+      if (fop == Inodelk::name) this_fiber::sleep_for(1s);
+      if (fop == Getxattr::name) this_fiber::sleep_for(10ms);
+      if (fop == Xattrop::name) this_fiber::sleep_for(100ms);
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(1min);
+    daemon->stop();
+    EXPECT_EQ(reverted(), "");
+    for (const std::size_t brick : {0U, 1U})
+      EXPECT_EQ(read_file(group->path(brick) + "/rewritten").value(), "third");
+  });
+}
+
 /// After a mere power loss, the blame would be valid, and heal would copy the old data.
 TEST_F(RevertedBrickTest, ASnapshotOfARunningBrickIsNoticedOnceItsBlameIsHealed) {
   for (const SimGroup::Plan& plan :
