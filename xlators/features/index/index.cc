@@ -91,6 +91,7 @@ Result<Void> Index::init() {
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
   const auto report = [this, has_failed = false](bool is_synced) mutable {
+    has_withdrawn_blame_ |= std::exchange(has_finalizing_failed_, false);
     Call call;
     Ipc op = bitrot::request(is_synced ? bitrot::Request::checkpoint
                                        : bitrot::Request::failed_checkpoint);
@@ -433,14 +434,14 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   return reply;
 }
 
-/// The next call repeats a sync that has failed.
+/// A sync that has failed is repeated only after the next checkpoint, to spare the disk.
 void Index::finalize_withdrawals() {
   if (!recovery_.is_started()) return;
   const Shield shield;
   const std::lock_guard turn(finalizing_);
   if (!std::exchange(has_withdrawn_blame_, false)) return;
   if (const Result<Void> synced = sync_object(inodes().root()); !synced) {
-    has_withdrawn_blame_ = true;
+    has_finalizing_failed_ = true;
     log_.warning("cannot sync the results of self-heal: {}; check the brick's disk",
                  describe(synced.error()));
   }

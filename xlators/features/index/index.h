@@ -232,6 +232,7 @@ class Index final : public Xlator {
   Recovery recovery_{lane(), log_};
   PeerCounts peer_counts_{lane(), log_, [this] { return recovery_.become_reverted(); }};
   bool has_withdrawn_blame_ = false;  ///< Since finalize_withdrawals() last began its sync.
+  bool has_finalizing_failed_ = false;
   Mutex finalizing_;
   std::array<Gfid, index_kinds> tokens_;  ///< Of the base files.
   std::array<Gfid, index_kinds> gfids_;   ///< Of the virtual directories, while this brick runs.
