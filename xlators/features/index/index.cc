@@ -2,6 +2,7 @@
 #include "index.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <limits>
@@ -41,6 +42,14 @@ bool raises(const DictValue& counters, bool is_64) {
   return false;
 }
 
+/// True if the operand decreases one of its big-endian counters of 32 bits.
+bool lowers(const DictValue& counters) {
+  const std::string bytes = on_disk(counters);
+  for (std::size_t at = 0; at + 4 <= bytes.size(); at += 4)
+    if ((bytes[at] & 0x80) != 0) return true;
+  return false;
+}
+
 std::string both(const std::string& first, const std::string& second) {
   return first + ',' + second;
 }
@@ -70,6 +79,10 @@ Result<Void> Index::init() {
     return raise(Errno::inval,
                  "option index-base is not set; name the directory of the index, "
                  "BRICK/.glusterfs/indices");
+  // Only a brick process creates this directory, and GlusterFS's does so too.
+  const std::string sign_of_use =
+      fmt::format("{}/{}", options_.base, directory_of(IndexKind::entry_changes));
+  const bool has_served = offload([&] { return ::access(sign_of_use.c_str(), F_OK) == 0; });
   TRY_VOID(make_directories());
   TRY_VOID(link_deferred_entries());
   TRY_VOID(recount(pending_index));
@@ -78,6 +91,7 @@ Result<Void> Index::init() {
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
   const auto report = [this, has_failed = false](bool is_synced) mutable {
+    has_withdrawn_blame_ |= std::exchange(has_finalizing_failed_, false);
     Call call;
     Ipc op = bitrot::request(is_synced ? bitrot::Request::checkpoint
                                        : bitrot::Request::failed_checkpoint);
@@ -90,7 +104,7 @@ Result<Void> Index::init() {
     event.xdata.set_int(lag::heal_due, 1);
     notify_parents(event);
   };
-  peer_counts_.load(options_.base);
+  peer_counts_.load(options_.base, has_served, options_.replicas);
   return recovery_.start(
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
@@ -350,6 +364,7 @@ Index::Plan Index::plan_of(XattropFlags flags, const Dict& operands, const Dict&
       if (!watchlist(kind).includes(key.text())) continue;
       plan.is_watched[kind] = true;
       plan.is_raised[kind] |= raises(operand, is_64);
+      plan.withdraws_blame |= kind == pending_index && !is_64 && lowers(operand);
     }
   }
   if (is_64 && !plan.is_watched[pending_index]) return {};
@@ -414,7 +429,23 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
     interrupted_.insert(keep->gfid());
   // If a power loss erased the blame, the replica that is behind would pass for a good one.
   if (begins_blame(operands, reply->dict)) TRY_VOID(sync_object(keep));
+  has_withdrawn_blame_ |= plan.withdraws_blame;
+  if (plan.withdraws_blame && counts_[pending_index] == 0) finalize_withdrawals();
   return reply;
+}
+
+/// A sync that has failed is repeated only after the next checkpoint, to spare the disk.
+void Index::finalize_withdrawals() {
+  if (!recovery_.is_started()) return;
+  const Shield shield;
+  const std::lock_guard turn(finalizing_);
+  if (!std::exchange(has_withdrawn_blame_, false)) return;
+  if (const Result<Void> synced = sync_object(inodes().root()); !synced) {
+    has_finalizing_failed_ = true;
+    log_.warning("cannot sync the results of self-heal: {}; check the brick's disk",
+                 describe(synced.error()));
+  }
+  peer_counts_.outdate();
 }
 
 bool Index::begins_blame(const Dict& operands, const Dict& results) const {
@@ -613,7 +644,11 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
   if (op.op == recovery_keys::trim_recent_ipc && recovery_.is_started())
     recovery_.compare_clocks(op.xdata);
-  if (PeerCounts::is_request(op)) return peer_counts_.answer(op);
+  if (PeerCounts::is_request(op)) {
+    // A handshake must not wait for the disk.
+    if (!PeerCounts::is_handshake(op)) finalize_withdrawals();
+    return peer_counts_.answer(op);
+  }
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())

@@ -25,9 +25,15 @@ class PeerCounts {
 
   /// Reads the file. Must precede Recovery::start(), whose record shows that a brick is not new.
   /// Suspends.
-  void load(const std::string& directory);
+  /// has_served  a brick process of any product has used the directory before
+  /// replicas    the names of the set's bricks, separated by commas; empty if they cannot change
+  void load(const std::string& directory, bool has_served, const std::string& replicas);
 
   static bool is_request(const Ipc& op);
+  /// Whether the request belongs to a client's handshake, and not to a self-heal daemon's routine.
+  static bool is_handshake(const Ipc& op);
+  /// Makes the next exchange with each peer raise the count, however recent the last raise is.
+  void outdate();
   /// Suspends. errors  inval: the request is malformed · nosys: load() has not been called
   Result<Ipc::Reply> answer(const Ipc& op);
 
@@ -42,6 +48,7 @@ class PeerCounts {
     std::int64_t steps_left = 0;  ///< The brick shows a count that is this far below `stored.own`.
     Nanos stepped_at{0};
     std::optional<Nanos> raised_at;  ///< By this process.
+    bool is_outdated = false;        ///< See outdate().
     bool has_shown_revert = false;   ///< Until the count has caught up with the peer's.
     bool is_revert_unrecorded = false;
 
@@ -49,7 +56,9 @@ class PeerCounts {
   };
 
   bool decode(const std::string& text);
-  std::optional<std::int64_t> own_count(const Pair& pair) const;
+  std::string encode(const std::map<std::string, Pair>& pairs) const;
+  bool may_inherit_count(std::string_view name) const;
+  std::optional<std::int64_t> own_count(std::string_view name, const Pair& pair) const;
   bool is_raise_due(const Pair& pair, Occasion occasion) const;
   bool is_step_due(const Pair& pair, Occasion occasion) const;
   void update(const std::string& name, Pair& pair, Counts of_peer, Occasion occasion);
@@ -62,6 +71,8 @@ class PeerCounts {
   /// The brick has served before it had this file. A new brick, in contrast, may have replaced
   /// another one, and continues the counts that its peers have seen of that one.
   bool predates_counts_ = false;
+  /// The replicas at the brick's first start. A peer that has joined later knows no other brick.
+  std::string first_set_;
   bool has_store_failed_ = false;
   std::map<std::string, Pair> pairs_;
   Mutex storing_;

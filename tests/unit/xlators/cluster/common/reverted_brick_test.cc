@@ -194,6 +194,21 @@ TEST_F(RevertedBrickTest, ABackupFromAReleaseWithoutCountsIsNoticed) {
   });
 }
 
+/// GlusterFS keeps no recovery record either, so only its heal index tells it from a new brick.
+TEST_F(RevertedBrickTest, ABackupFromGlusterFsIsNoticed) {
+  with({}, [&] {
+    group->stop_all();
+    for (std::size_t brick = 0; brick < 3; ++brick)
+      for (const char* name : {"peer-counts", "recovery"}) fs::remove(index_file(brick, name));
+    back_up(0);
+    group->start_all();
+    settle();
+    EXPECT_EQ(reverted(), "") << "the move to Ashlar";
+    restart(0, [&] { restore(0); });
+    EXPECT_EQ(reverted(), "0");
+  });
+}
+
 TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
   with({}, [&] {
     restart(0, [&] { back_up(0); });
@@ -256,6 +271,50 @@ TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothing) {
       // Two replicas cannot tell whether the blame has been healed, so they are in split-brain.
       EXPECT_EQ(GroupClient(*mounted, 2).content("rewritten").value_or("error"),
                 plan.bricks == 2 ? "error" : "third");
+    });
+}
+
+/// The thin arbiter backs neither brick's blame, which does not make the two replicas equally good.
+TEST_F(RevertedBrickTest, ItsOldBlameOverwritesNothingBesideAThinArbiter) {
+  with({.has_thin_arbiter = true}, [&] {
+    restart(1, [&] {
+      rewrite("the second text");
+      restart(0, [&] { back_up(0); });
+    });
+    run_daemon();
+    rewrite("third");
+    restart(0, [&] { restore(0); });
+    const auto daemon = start_daemon(*group);
+    // The comparison takes no locks, so it ends before the heal of the file begins.
+    SimGroup::gate(*daemon, 0).before = [](std::string_view fop) {
+      if (fop == Inodelk::name) this_fiber::sleep_for(1s);
+      if (fop == Getxattr::name) this_fiber::sleep_for(10ms);
+      if (fop == Xattrop::name) this_fiber::sleep_for(100ms);
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(1min);
+    daemon->stop();
+    EXPECT_EQ(reverted(), "");
+    for (const std::size_t brick : {0U, 1U})
+      EXPECT_EQ(read_file(group->path(brick) + "/rewritten").value(), "third");
+  });
+}
+
+/// After a mere power loss, the blame would be valid, and heal would copy the old data.
+TEST_F(RevertedBrickTest, ASnapshotOfARunningBrickIsNoticedOnceItsBlameIsHealed) {
+  for (const SimGroup::Plan& plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}})
+    with(plan, [&] {
+      SCOPED_TRACE(fmt::format("{} {}", plan.bricks, plan.has_arbiter));
+      restart(1, [&] { rewrite("second"); });
+      back_up(0);
+      run_daemon(5s);
+      rewrite("third");
+      group->cut_power(0);
+      restart(0, [&] { restore(0); });
+      EXPECT_EQ(reverted(), "0");
+      run_daemon();
+      EXPECT_EQ(read_file(group->path(1) + "/rewritten"), "third");
     });
 }
 
