@@ -198,9 +198,10 @@ void Raft::on_appended(const Message& message) {
     if (message.index > 0 && progress.next <= last_index()) replicate_to(message.from);
     return;
   }
-  const std::uint64_t next = std::max(message.index, progress.matched) + 1;
-  if (next >= progress.next) return;  // a stale rejection
-  progress.next = next;
+  if (message.index + 1 >= progress.next) return;  // a stale rejection
+  // A node that was restored from a snapshot or a backup has lost entries that it had confirmed.
+  progress.matched = std::min(progress.matched, message.index);
+  progress.next = message.index + 1;
   replicate_to(message.from);
 }
 
