@@ -286,6 +286,7 @@ class Check {
 void heal_trash(Cluster& cluster) {
   const std::shared_ptr<Process> daemon = cluster.daemon();
   if (!cluster.shape().has_trash || !daemon) return;
+  await_checkpoints_of_damaged_disks(cluster);  // no client has read the copies
   cluster.crash(*daemon);
   this_fiber::sleep_for(std::chrono::minutes(1));
   if (!settle(cluster)) cluster.trace().wrong("the heal of the trash does not finish");

@@ -32,5 +32,8 @@ inline void perhaps_let_changes_age(Cluster& cluster) {
 /// Waits until self-heal has nothing left to do, for at most `timers` times cluster.heal-timeout
 /// and a minute. Returns false if it has not finished.
 bool settle(Cluster& cluster, int timers = 3);
+/// A brick learns of a write-back that has failed in the background at its next checkpoint. Heal
+/// cannot begin before that.
+void await_checkpoints_of_damaged_disks(Cluster& cluster);
 
 }  // namespace ashlar::sim

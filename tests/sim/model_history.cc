@@ -86,7 +86,7 @@ class ModelHistory {
     if (shape_.has_check) checker.check_at_end([this] { settle(cluster_); }, [this] { look(); });
     const std::set<std::string> seen = look();
     // No client has read the files in the recycle bin.
-    if (shape_.has_disk_faults()) await_checkpoints_of_damaged_disks();
+    if (shape_.has_disk_faults()) await_checkpoints_of_damaged_disks(cluster_);
     // Clients release their eager locks, and remove the shards of deleted files. A brick keeps such
     // a file for ten minutes, and so does another on which heal restores it at the end of that time.
     for (Nanos pause = 3s; pause < 800s; pause *= 2) {
@@ -110,7 +110,7 @@ class ModelHistory {
     } else if (shape_.has_disk_faults()) {
       fail_redundant_disks(few_bursts + 1);
       // Other disks may fail only after these have recovered.
-      await_checkpoints_of_damaged_disks();
+      await_checkpoints_of_damaged_disks(cluster_);
       if (!settle(cluster_)) return;
       perhaps_let_changes_age(cluster_);
       fail_redundant_disks(few_bursts + 1);
@@ -122,19 +122,6 @@ class ModelHistory {
       disturb(bursts, {});
       disturb(few_bursts, {});
     }
-  }
-
-  /// A brick learns of a write-back that has failed in the background at its next checkpoint. Heal
-  /// cannot begin before that.
-  void await_checkpoints_of_damaged_disks() {
-    const auto is_unnoticed = [this] {
-      return std::ranges::any_of(cluster_.volume().bricks(), [this](std::size_t brick) {
-        return cluster_.file_system(brick).foreign_errors > 0;
-      });
-    };
-    const Nanos deadline = cluster_.lane().now() + 2min;
-    while (is_unnoticed() && cluster_.lane().now() < deadline) this_fiber::sleep_for(5s);
-    if (is_unnoticed()) trace_.wrong("no checkpoint reveals a failed write-back");
   }
 
   /// Nothing fails meanwhile, so applications must hear of no failure.

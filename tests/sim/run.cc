@@ -87,6 +87,18 @@ bool settle(Cluster& cluster, int timers) {
   return false;
 }
 
+void await_checkpoints_of_damaged_disks(Cluster& cluster) {
+  using namespace std::chrono_literals;
+  const auto is_unnoticed = [&] {
+    return std::ranges::any_of(cluster.volume().bricks(), [&](std::size_t brick) {
+      return cluster.file_system(brick).foreign_errors > 0;
+    });
+  };
+  const Nanos deadline = cluster.lane().now() + 2min;
+  while (is_unnoticed() && cluster.lane().now() < deadline) this_fiber::sleep_for(5s);
+  if (is_unnoticed()) cluster.trace().wrong("no checkpoint reveals a failed write-back");
+}
+
 Outcome run(const Plan& plan, XlatorLoader& loader) {
   log_sink::set_level(plan.is_detailed ? LogLevel::debug : LogLevel::warning);
   if (!plan.is_detailed) log_sink::open("/dev/null");  // only the Observer reads the warnings
