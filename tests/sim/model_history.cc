@@ -86,7 +86,7 @@ class ModelHistory {
     if (shape_.has_check) checker.check_at_end([this] { settle(cluster_); }, [this] { look(); });
     const std::set<std::string> seen = look();
     // No client has read the files in the recycle bin.
-    if (shape_.has_disk_faults()) await_checkpoints_of_damaged_disks(cluster_);
+    await_checkpoints_of_damaged_disks(cluster_);
     // Clients release their eager locks, and remove the shards of deleted files. A brick keeps such
     // a file for ten minutes, and so does another on which heal restores it at the end of that time.
     for (Nanos pause = 3s; pause < 800s; pause *= 2) {

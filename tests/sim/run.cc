@@ -89,6 +89,7 @@ bool settle(Cluster& cluster, int timers) {
 
 void await_checkpoints_of_damaged_disks(Cluster& cluster) {
   using namespace std::chrono_literals;
+  if (!cluster.shape().has_disk_faults()) return;
   const auto is_unnoticed = [&] {
     return std::ranges::any_of(cluster.volume().bricks(), [&](std::size_t brick) {
       return cluster.file_system(brick).foreign_errors > 0;

@@ -203,15 +203,14 @@ Result<Lookup::Reply> Trash::enter(Call& own, const InodePtr& parent, std::strin
   return next(own, look);  // a concurrent request may have created it
 }
 
-Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view name,
-                             FileTime when) {
-  if (when == FileTime{}) when = lane().wall_time();
+Result<Loc> Trash::free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when,
+                             std::size_t skipped) {
   for (unsigned attempt = 0; attempt < attempts_max; ++attempt) {
     Loc loc = Loc::of(place, trash::kept_name(name, when, attempt));
     Lookup look{.loc = loc};
     const auto found = next(own, look);
-    if (!found && found.error() == Errno::noent) return loc;
-    if (!found) return std::unexpected(found.error());
+    if (!found && found.error() != Errno::noent) return std::unexpected(found.error());
+    if (!found && skipped-- == 0) return loc;
   }
   return raise(Errno::exist, "too many files of this name were deleted in one second");
 }
@@ -233,9 +232,11 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
     return std::nullopt;
   if (!worth_keeping(call, file.stat, op.xdata)) return std::nullopt;
   TRY(const std::string path, path_of(own, loc.parent));
+  const FileTime when = time_of(call);
+  const auto keeping = missed_.begin(path + (path.ends_with('/') ? "" : "/") + loc.name, when);
   TRY(const Place place, trash_directory_for(own, path));
   if (!place.directory) return std::nullopt;
-  TRY(Loc target, free_name(own, place.directory, loc.name, call.time));
+  TRY(Loc target, free_name(own, place.directory, loc.name, when, keeping.names_to_skip));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
               .to = std::move(target)};
   const auto set_mode = [&](std::uint32_t mode) -> Result<Void> {
@@ -249,6 +250,7 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   Result<Rename::Reply> renamed = next(own, attempt);
   if (!renamed) TRY_VOID(set_mode(file.stat.mode));  // the unlink may fail too
   TRY(const Rename::Reply moved, std::move(renamed));
+  missed_.succeeded(keeping);
   reached("trash: a deleted file is kept");
   report_change(place.directory->gfid());
   Unlink::Reply reply{.preparent = moved.preoldparent, .postparent = moved.postoldparent};
@@ -357,10 +359,12 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   if (!mode || is_part_of_file(*file, xattrs.dict)) return Void{};
   TRY(const std::string path, path_of(own, inode));
   const std::size_t slash = path.rfind('/');
+  const FileTime when = time_of(call);
+  const auto keeping = missed_.begin(path, when);
   TRY(const Place place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
   if (!place.directory) return Void{};
-  TRY(const Loc target,
-      free_name(own, place.directory, std::string_view(path).substr(slash + 1), call.time));
+  TRY(const Loc target, free_name(own, place.directory, std::string_view(path).substr(slash + 1),
+                                  when, keeping.names_to_skip));
 
   Call maker = own;
   maker.uid = file->uid;
@@ -375,6 +379,7 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
     Unlink half{.loc = target};
     static_cast<void>(next(own, half));  // the error of the copy is reported
   }
+  if (copied) missed_.succeeded(keeping);
   if (copied) reached("trash: a truncated file is kept");
   report_change(place.directory->gfid());
   return copied;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/xlator.h"
+#include "missed_names.h"
 
 namespace ashlar {
 
@@ -102,7 +103,12 @@ class Trash final : public Xlator {
   /// Returns the xattrs that make heal compare all names of a directory on those replicas that
   /// `directory` blames for anything. Suspends.
   Result<Dict> blame_for_all_names(Call& own, const InodePtr& directory);
-  Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when);
+  FileTime time_of(const Call& call) const {
+    return call.time == FileTime{} ? lane().wall_time() : call.time;
+  }
+  /// Returns the first name for the file that is free, after `skipped` such names. Suspends.
+  Result<Loc> free_name(Call& own, const InodePtr& place, std::string_view name, FileTime when,
+                        std::size_t skipped);
 
   /// Returns nothing if the file is not to be kept.
   Result<std::optional<Unlink::Reply>> move_to_trash(const Call& call, const Unlink& op);
@@ -119,6 +125,7 @@ class Trash final : public Xlator {
 
   Options options_;
   const bool is_arbiter_;
+  trash::MissedNames missed_;
 };
 
 }  // namespace ashlar

@@ -307,6 +307,34 @@ TEST_P(AtomicNamesTest, ARolledBackUnlinkTakesTheFileOutOfTheTrashWithItsMode) {
   });
 }
 
+TEST_P(AtomicNamesTest, ABrickThatFailsToKeepAFileLeavesItsNameInTheTrashFree) {
+  volume.options["features.trash"] = "on";
+  run_with_files([&](App& a, App&) {
+    const auto kept_on = [&](std::size_t brick) {
+      std::set<std::string> names;
+      for (const auto& entry :
+           std::filesystem::directory_iterator(volume.bricks[brick].path + "/.trashcan/d"))
+        names.insert(entry.path().filename());
+      return names;
+    };
+    const std::string obstacle = volume.bricks[0].path + "/.trashcan/d";
+    const std::int64_t second = lane.wall_time().sec;
+    const auto remove_in_that_second = [&] {
+      const Loc old = entry(a, "d/old");
+      this_fiber::sleep_for(1s - Nanos(lane.wall_time().nsec));
+      lane.shift_clock(std::chrono::seconds(second - lane.wall_time().sec));
+      a.send(Unlink{.loc = old});
+    };
+    std::ofstream(obstacle).put('x');
+    remove_in_that_second();
+    std::filesystem::remove(obstacle);
+    a.create(a.name("d/old"), "second");
+    remove_in_that_second();
+    ASSERT_EQ(kept_on(1).size(), 2U);
+    EXPECT_EQ(kept_on(0), std::set{*kept_on(1).rbegin()});
+  });
+}
+
 TEST_P(AtomicNamesTest, ABrickThatCannotUndoAMoveToTheTrashIsAskedForNoRecord) {
   volume.options["features.trash"] = "on";
   run_with_files([&](App& a, App&) {
