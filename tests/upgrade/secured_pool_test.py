@@ -177,7 +177,7 @@ def test_nothing_is_lost_and_glusterfs_takes_the_volumes_back(box):
     site.assert_secured()
     mounts = [site.mount(site.hosts[0], volume) for volume in site.volumes]
     coded = [mounts[1], site.mount(site.hosts[1], site.volumes[1])]
-    writers = {host.name + ".log": UnsyncedWriter(mount / (host.name + ".log")) for host, mount in zip(site.hosts, coded)}
+    writers = {name: UnsyncedWriter(mount / name) for name, mount in zip(("old.log", "new.log"), coded)}
     clients = [SteadyClient(host, site.nodes, volume, PAUSE_S) for host in site.hosts for volume in site.volumes[:2]]
     uploader = Uploader(site.s3(site.nodes[2]))
     upload = site.s3(site.nodes[0]).create_upload("/bucket/parts")

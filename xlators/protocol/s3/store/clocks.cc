@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "protocol/brick/disk_ctime.h"
+#include "protocol/s3/bucket_name.h"
 #include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/names.h"
