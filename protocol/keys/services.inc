@@ -123,6 +123,10 @@ ASHLAR_KEY(locked_objects, key, "ashlar.locked-objects", flag, both, neutral)
 /// brick refuses the request with EPERM if its clock is more than `clock_tolerance_s` before it.
 ASHLAR_KEY(locked_objects, not_before, "ashlar.not-before", number, request, neutral)
 
+/// A virtual xattr with the ctime of the file on the brick's disk, in seconds since 1970. It depends
+/// on no client's clock. Heal and migration renew it.
+ASHLAR_KEY(locked_objects, disk_ctime, "glusterfs.ashlar.disk-ctime", text, virtual_xattr, neutral)
+
 /// The metadata, the tags and the CORS rules of an object or a bucket (docs/internals/s3.md).
 ASHLAR_KEY(s3::xattrs, metadata, "user.ashlar.s3", bytes, stored, neutral)
 ASHLAR_KEY(s3::xattrs, tags, "user.ashlar.s3.tags", bytes, stored, neutral)

@@ -8,7 +8,6 @@
 #include <set>
 #include <vector>
 
-#include "protocol/brick/disk_ctime.h"
 #include "protocol/s3/bucket_name.h"
 #include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
@@ -73,10 +72,11 @@ Result<std::int64_t> last_change_on_bricks(const Files& files, const InodePtr& f
   for (Xlator* brick : bricks)
     questions.spawn([&, brick] {
       // Most bricks do not have the file.
-      const auto reply =
-          FileClient(*brick, {.pid = pids::translator})
-              .send(Getxattr{.loc = Loc::of(file), .name_ = std::string(disk_ctime_xattr.text)});
-      if (const auto time_s = reply ? reply->dict.get_int(disk_ctime_xattr) : std::nullopt)
+      const auto reply = FileClient(*brick, {.pid = pids::translator})
+                             .send(Getxattr{.loc = Loc::of(file),
+                                            .name_ = std::string(locked_objects::disk_ctime.text)});
+      if (const auto time_s =
+              reply ? reply->dict.get_int(locked_objects::disk_ctime) : std::nullopt)
         times_s.push_back(*time_s);
       --pending;
       changed.notify_all();

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "core/process.h"
-#include "protocol/brick/disk_ctime.h"
 #include "protocol/local_file.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/backend/inventory.h"
@@ -74,7 +73,8 @@ std::optional<Result<DictValue>> read_virtual(const XattrQuery& query) {
   if (name == keys::open_fd_count.text)
     return DictValue(std::uint64_t{query.open_fds > 0 ? 1u : 0u});
   if (name == cache_epoch_keys::epoch.text) return text(query.brick.cache_epoch());
-  if (name == disk_ctime_xattr.text) return text(std::to_string(target.before().st_ctime));
+  if (name == locked_objects::disk_ctime.text)
+    return text(std::to_string(target.before().st_ctime));
   if (is_pathinfo(name)) return text(pathinfo(query));
   if (name == "trusted.glusterfs.node-uuid") {
     if (query.settings.options.glusterd_uuid.empty()) return text(fail(Errno::nodata));
