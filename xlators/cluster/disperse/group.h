@@ -11,16 +11,6 @@ namespace ashlar::disperse {
 
 using namespace cluster;
 
-/// The brick's file system has failed or is full.
-inline bool is_disk_error(Errno code) {
-  return code == Errno::io || code == Errno::nospc || code == Errno::dquot || code == Errno::rofs;
-}
-template <class A>
-ChildSet with_disk_error(const A& answers) {
-  return failed(answers).where(
-      [&](std::size_t child) { return is_disk_error(answers[child]->error().code); });
-}
-
 /// The children of a disperse set, and the geometry of its files. Child i holds fragment i, which
 /// has one chunk of each stripe. See docs/internals/erasure-coding.md.
 class Group : public ChildGroup {

@@ -806,17 +806,18 @@ TEST_F(DurabilityTest, NeitherAReaderNorVerificationEmptiesAFileWhoseUnlinkWasIn
 }
 
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncReachesTheNextFsync) {
-  REQUIRE_BRICKS(simulate(12, small_group, [](SimGroup& group) {
-    Scene scene(group);
-    scene.write(100, 10);
-    for (std::size_t brick = 0; brick < group.size(); ++brick)
-      scene.fail("fsync", brick, Errno::io);
-    this_fiber::sleep_for(3s);
-    for (std::size_t brick = 0; brick < group.size(); ++brick)
-      scene.fail("fsync", brick, Errno::ok);
-    EXPECT_EQ(scene.sync().error(), Errno::io);
-    EXPECT_TRUE(scene.sync());
-  }));
+  for (const Errno error : {Errno::io, Errno::badmsg, static_cast<Errno>(EUCLEAN)})
+    REQUIRE_BRICKS(simulate(12, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      scene.write(100, 10);
+      for (std::size_t brick = 0; brick < group.size(); ++brick) scene.fail("fsync", brick, error);
+      this_fiber::sleep_for(3s);
+      for (std::size_t brick = 0; brick < group.size(); ++brick)
+        scene.fail("fsync", brick, Errno::ok);
+      const auto synced = scene.sync();
+      EXPECT_TRUE(!synced && synced.error() == error) << static_cast<int>(error);
+      EXPECT_TRUE(scene.sync());
+    }));
 }
 
 TEST_F(DurabilityTest, TheErrorOfAnInternalSyncIsReportedAfterAMigration) {
