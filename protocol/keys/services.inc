@@ -123,7 +123,7 @@ ASHLAR_KEY(locked_objects, key, "ashlar.locked-objects", flag, both, neutral)
 /// brick refuses the request with EPERM if its clock is more than `clock_tolerance_s` before it.
 ASHLAR_KEY(locked_objects, not_before, "ashlar.not-before", number, request, neutral)
 
-/// A virtual xattr with the ctime of the file on the brick's disk, in seconds since 1970. It depends
+/// A virtual xattr with the file's ctime on the brick's disk, in seconds since 1970. It depends
 /// on no client's clock. Heal and migration renew it.
 ASHLAR_KEY(locked_objects, disk_ctime, "glusterfs.ashlar.disk-ctime", text, virtual_xattr, neutral)
 
