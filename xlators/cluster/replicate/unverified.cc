@@ -22,8 +22,11 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
                                                          : ChildSet();
   const auto rank = [&](std::size_t child) {
     const Iatt& stat = seen[child]->stat;
-    return std::tuple(!unsynced.contains(child), type == ChangeType::data ? stat.size : 0,
-                      stat.ctime, *seen[child]->unverified_since);
+    // If heal restores a name, it blames the replicas that lack it. The one with the name must then
+    // be unblamed.
+    return std::tuple(!unsynced.contains(child), stat.nlink > 0,
+                      type == ChangeType::data ? stat.size : 0, stat.ctime,
+                      *seen[child]->unverified_since);
   };
   std::size_t best = rivals.front();
   for (const std::size_t child : rivals)

@@ -25,7 +25,8 @@ struct Judgement {
 /// A verified replica beats every unverified one. If all are unverified, each of them has
 /// everything that was synced, and the rule is to keep as much of the rest as possible: the largest
 /// file, the latest attributes, and the files in all directories. All clients reach the same
-/// judgement. A replica on a brick that has gone back in time ranks below all others.
+/// judgement. A deleted replica ranks below one with a name, and one on a brick that has gone back
+/// in time below all others.
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 

@@ -8,6 +8,7 @@
 #include "xlators/cluster/replicate/good_replicas.h"
 #include "xlators/cluster/replicate/heal/split_brain.h"
 #include "xlators/cluster/replicate/quorum.h"
+#include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
 namespace {
@@ -382,6 +383,17 @@ TEST(Readable, IgnoresDirty) {
   ReplicaStates seen = {file_of(5), file_of(5)};
   seen[0]->witness.dirty = Counter::of(ChangeType::data, 1);
   EXPECT_EQ(text(assess(seen, {}).data), "01");
+}
+
+/// The unlink of the file was not synced, and one disk has lost it.
+TEST(Unverified, AReplicaWithANameIsBetterThanADeletedOne) {
+  ReplicaStates seen(3);
+  for (auto& replica : seen)
+    replica = {.stat = {.size = 2, .ctime = {.sec = 2}}, .unverified_since = 100};
+  seen[1]->stat = {.size = 1, .ctime = {.sec = 1}, .nlink = 1};
+  const ChildSet all = ChildSet::first_of(3);
+  for (const ChangeType type : {ChangeType::data, ChangeType::metadata})
+    EXPECT_EQ(judge_unverified(seen, all, {}, type).distrusted, all - ChildSet::of(1));
 }
 
 }  // namespace
