@@ -62,6 +62,19 @@ def replace_state(node, exported):
     run(["cp", "-a", f"{exported}/.", node.state])
 
 
+def hand_to_glusterfs(box, nodes, volumes):
+    """Follows "Going back to GlusterFS" in docs/guide/moving-from-glusterfs.md."""
+    exports = {node: box.local(node.name) for node in nodes}
+    for node, export in exports.items():
+        node.gluster("system", "export-classic", export)
+    power_off(nodes)
+    for node, export in exports.items():
+        replace_state(node, export)
+        node.become(box.theirs)
+        node.start_glusterd()
+    serve(nodes, volumes)
+
+
 def check_later_change_wins(nodes):
     """What the last node alone has changed is not lost without a word."""
     nodes[2].gluster("volume", "set", "copies", "user.late", "1")

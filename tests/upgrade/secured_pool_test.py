@@ -5,12 +5,12 @@ import random
 import signal
 import threading
 
-from interop.take_over_test import all_connected, replace_state
+from interop.take_over_test import all_connected, hand_to_glusterfs
 from lib import copies, credentials, fragments, s3
 from lib.case import Inapplicable, timeout
 from lib.ok_to_stop import wait_until_ok
 from lib.pool import PoolVolume, probe
-from lib.rolling import SteadyClient, healed, power_off, serve
+from lib.rolling import SteadyClient, healed, serve
 from lib.shell import wait_for
 from upgrade.previous import previous_pool_version, previous_release
 
@@ -153,20 +153,12 @@ class Site:
         mount.unmount()
 
     def hand_to_glusterfs(self):
-        """Follows docs/guide/moving-from-glusterfs.md."""
+        """GlusterFS has no credentials, so the pool is opened first."""
         self.nodes[0].gluster("pool", "secure", "off")
         for host in self.hosts:
             for volume in self.volumes:
                 self.nodes[0].gluster("volume", "revoke", volume.name, host.name)
-        exports = {node: self.box.local(node.name) for node in self.nodes}
-        for node, export in exports.items():
-            node.gluster("system", "export-classic", export)
-        power_off(self.nodes)
-        for node, export in exports.items():
-            replace_state(node, export)
-            node.become(self.box.theirs)
-            node.start_glusterd()
-        serve(self.nodes, self.volumes)
+        hand_to_glusterfs(self.box, self.nodes, self.volumes)
 
 
 @timeout(900)

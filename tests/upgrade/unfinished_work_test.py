@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from e2e.atomic_renames_test import Client, Program, interrupt_renames, is_healed, ports_of, write_synced
-from interop.take_over_test import all_connected, replace_state
+from interop.take_over_test import all_connected, hand_to_glusterfs
 from lib import copies
 from lib.case import timeout
 from lib.disks import FORMS, SHARDS
@@ -131,15 +131,7 @@ class Upgrade:
 
     def hand_to_glusterfs(self):
         wait_for("heal", lambda: is_healed(self.volume), timeout_s=180, poll_s=1)
-        exports = {node: self.box.local(node.name) for node in self.nodes}
-        for node, export in exports.items():
-            node.gluster("system", "export-classic", export)
-        power_off(self.nodes)
-        for node, export in exports.items():
-            replace_state(node, export)
-            node.become(self.box.theirs)
-            node.start_glusterd()
-        serve(self.nodes, [self.volume])
+        hand_to_glusterfs(self.box, self.nodes, [self.volume])
 
 
 def run_upgrade(box, form, options=()):

@@ -235,7 +235,10 @@ Result<std::optional<Unlink::Reply>> Trash::move_to_trash(const Call& call, cons
   const FileTime when = time_of(call);
   const auto keeping = missed_.begin(path + (path.ends_with('/') ? "" : "/") + loc.name, when);
   TRY(const Place place, trash_directory_for(own, path));
-  if (!place.directory) return std::nullopt;
+  if (!place.directory) {
+    missed_.succeeded(keeping);  // no brick keeps files of this path
+    return std::nullopt;
+  }
   TRY(Loc target, free_name(own, place.directory, loc.name, when, keeping.names_to_skip));
   Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file.stat)),
               .to = std::move(target)};
@@ -362,7 +365,10 @@ Result<Void> Trash::keep_copy(const Call& call, const InodePtr& inode, std::uint
   const FileTime when = time_of(call);
   const auto keeping = missed_.begin(path, when);
   TRY(const Place place, trash_directory_for(own, std::string_view(path).substr(0, slash)));
-  if (!place.directory) return Void{};
+  if (!place.directory) {
+    missed_.succeeded(keeping);  // no brick keeps files of this path
+    return Void{};
+  }
   TRY(const Loc target, free_name(own, place.directory, std::string_view(path).substr(slash + 1),
                                   when, keeping.names_to_skip));
 
