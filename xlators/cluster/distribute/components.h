@@ -45,7 +45,7 @@ struct Components {
   RenameRecovery recovery{*this};
   UnsyncedWrites unsynced{context};
   OpenFiles open_files{context, steps};
-  TrashDirectories trash{context, directories};
+  TrashDirectories trash{context, directories, linkto};
 
   // The fops.
   MigrationClient migration{context, durability, lookup, steps, unsynced, open_files};
@@ -53,7 +53,7 @@ struct Components {
   RemoveFops remove{*this, open_files};
   RenameFops rename{*this, remove, recovery};
   DirectoryFops directory_fops{context, directories};
-  ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops};
+  ReaddirFops readdir{context, directories, heal, lookup, linkto, directory_fops, trash};
   VirtualXattrs virtual_xattrs{context, placement, directories, lookup};
   SingleSubvolume single{context, linkto, remove};
 };

@@ -24,6 +24,7 @@
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"
+#include "xlators/cluster/distribute/directory/trash_directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -98,6 +99,7 @@ Result<Readdirp::Reply> ReaddirFops::read_subvolumes(Call& call, Readdirp& op) {
   ReadAhead& ahead = state.ahead;
   if (op.offset == 0) {
     heal_.prepare_listing(call, inode);
+    trash_.prepare_listing(call, inode);
     ahead.begin(acquires(op) ? never : lane().now(), 1, context_.ended_changes);
     read_ahead(call, op, ahead, 0);
     state.missed.reset();

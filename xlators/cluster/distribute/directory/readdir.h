@@ -12,19 +12,21 @@ class DirectoryFops;
 class DirectoryHeal;
 class LinktoRepair;
 class NameLookup;
+class TrashDirectories;
 
 /// Lists one subvolume after the other, without linkto files and with each name once, also while
 /// files migrate.
 class ReaddirFops : Component {
  public:
   ReaddirFops(Context& context, Directories& directories, DirectoryHeal& heal, NameLookup& lookup,
-              LinktoRepair& linkto, DirectoryFops& directory_fops)
+              LinktoRepair& linkto, DirectoryFops& directory_fops, TrashDirectories& trash)
       : Component(context),
         directories_(directories),
         heal_(heal),
         lookup_(lookup),
         linkto_(linkto),
-        directory_fops_(directory_fops) {}
+        directory_fops_(directory_fops),
+        trash_(trash) {}
 
   /// Opens the directory on all subvolumes. cost  1 round trip
   Result<Opendir::Reply> fop(Call& call, Opendir& op);
@@ -76,6 +78,7 @@ class ReaddirFops : Component {
   NameLookup& lookup_;
   LinktoRepair& linkto_;
   DirectoryFops& directory_fops_;
+  TrashDirectories& trash_;
   std::uint64_t leaf_count_ = 0;
   std::vector<std::optional<Child>> child_of_leaf_;
 };

@@ -1,12 +1,14 @@
-// Recognizes the directories of the trash, and heals one that a user is about to restore.
+// Recognizes the directories of the trash, and heals one that a user is about to list or restore.
 #include "xlators/cluster/distribute/directory/trash_directories.h"
 
+#include <map>
 #include <set>
 #include <string>
 
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/namespace/linkto_repair.h"
 
 namespace ashlar::distribute {
 
@@ -43,6 +45,38 @@ Result<Void> TrashDirectories::heal_name(Call& call, const Loc& loc, std::vector
   return Void{};
 }
 
+/// Two subvolumes choose the same name if each keeps a file of one path in the same second. The
+/// repair of that name renames one of the files.
+Result<Void> TrashDirectories::repair_shared_names(Call& call, const InodePtr& directory) {
+  std::map<std::string, Gfid> files;
+  std::set<std::string> shared;
+  const auto visit = [&](const DirEntry& entry) {
+    if (entry.stat.is_dir() || entry.stat.gfid.is_null()) return true;
+    if (files.emplace(entry.name, entry.stat.gfid).first->second != entry.stat.gfid)
+      shared.insert(entry.name);
+    return true;
+  };
+  const auto list = [&](Child child) {
+    return directories_.for_each_entry(call, child, directory, {}, visit);
+  };
+  for (const Result<Void>& listed : parallel(all_, list))
+    if (!listed && !is_absent(listed.error().code)) return listed;
+  for (const std::string& entry : shared) {
+    const Loc loc = Loc::of(directory, entry);
+    TRY(const Place place, linkto_.repair(call, loc, {}));
+    TRY_VOID(linkto_.check_no_stray(loc, place));
+  }
+  return Void{};
+}
+
+void TrashDirectories::prepare_listing(const Call& caller, const InodePtr& directory) {
+  if (!contains(*directory)) return;
+  Call call = as_root(caller);
+  if (const Result<Void> repaired = repair_shared_names(call, directory); !repaired)
+    log_.warning("<gfid:{}>: the listing may omit files that share a name in the trash: {}",
+                 directory->gfid().text(), describe(repaired.error()));
+}
+
 Result<Void> TrashDirectories::prepare_rename(const Call& caller, const Loc& source) {
   if (!source.parent || !contains(*source.parent)) return Void{};
   Call call = as_root(caller);
@@ -51,6 +85,7 @@ Result<Void> TrashDirectories::prepare_rename(const Call& caller, const Loc& sou
   while (!remaining.empty()) {
     const InodePtr directory = std::move(remaining.back());
     remaining.pop_back();
+    TRY_VOID(repair_shared_names(call, directory));
     std::set<std::string> names;
     for (const Child child : all_) {
       const Result<Void> listed = directories_.for_each_name(

@@ -7,6 +7,7 @@
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 
 #include <fmt/format.h>
+#include <limits.h>
 #include <sys/xattr.h>
 
 #include <algorithm>
@@ -231,8 +232,8 @@ Result<Void> LinktoRepair::check_no_stray(const Loc& loc, const Place& place) co
 }
 
 /// Takes the name from the other files that have it. Only an empty file off the hashed subvolume
-/// stays, because the create that has left it may still be undone. The caller holds the namespace
-/// lock. Suspends; cost that of remove_stray for each
+/// stays, because the create that has left it may still be undone; no create puts one in the trash.
+/// The caller holds the namespace lock. Suspends; cost that of remove_stray for each
 void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
                                  const Answers<Lookup>& answers) {
   if (!place.exists()) return;
@@ -243,7 +244,7 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
     const Iatt& found = answers[child]->stat;
     const bool is_blank = found.size == 0 && found.nlink == 1 && child != place.hashed &&
                           migration_state(*answers[child]).is_ordinary() &&
-                          !rename_at(answers[child]);
+                          !rename_at(answers[child]) && !state_of(*loc.parent).is_in_trash;
     if (!place.is_origin(child, found) &&
         (is_blank || std::ranges::count(place.hidden, child) == 0))
       continue;
@@ -258,7 +259,23 @@ void LinktoRepair::remove_strays(Call& caller, const Loc& loc, Place& place,
   }
 }
 
-/// The last name of a file that may hold acknowledged data goes to /lost+found.
+/// Appends the file's gfid to its name. No brick chooses such a name for another file.
+/// Suspends; cost that of a rename on one subvolume
+Result<Void> LinktoRepair::rename_in_trash(Call& call, const Loc& loc, Child child,
+                                           const Iatt& file) {
+  const std::string suffix = "_" + file.gfid.text();
+  const std::string own_name = loc.name.substr(0, NAME_MAX - suffix.size()) + suffix;
+  Rename move{.from = Loc::of(loc.parent, loc.name, inodes().intern(file)),
+              .to = Loc::of(loc.parent, own_name)};
+  TRY_VOID(at(child, call, move));
+  reached("distribute: a file gives up a shared name in the trash");
+  log_.info("{}: another file in the trash has this name, so the one on {} is now called {}",
+            describe(loc), child_name(child), own_name);
+  return Void{};
+}
+
+/// The last name of a file that may hold acknowledged data goes to /lost+found, unless it is in the
+/// trash.
 /// Suspends; cost 2 to 4 round trips, or that of move_to_lost_found
 Result<Void> LinktoRepair::remove_stray(Call& call, const Loc& loc, const Place& place,
                                         const Answers<Lookup>& answers, Child child) {
@@ -267,6 +284,7 @@ Result<Void> LinktoRepair::remove_stray(Call& call, const Loc& loc, const Place&
   const bool is_origin = place.is_origin(child, found);
   if (child == place.hashed) TRY_VOID(directories_.withdraw_commit_hash(call, loc.parent, child));
   if (!is_origin && found.nlink == 1 && !evaluator_.is_obsolete(answers, child)) {
+    if (state_of(*loc.parent).is_in_trash) return rename_in_trash(call, loc, child, found);
     const fsck::Finding finding{
         .kind = fsck::Kind::duplicate_name,
         .path = describe(Loc::of(loc.parent, loc.name)),

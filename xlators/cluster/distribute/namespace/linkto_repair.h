@@ -104,6 +104,7 @@ class LinktoRepair : NameComponent {
   void remove_strays(Call& caller, const Loc& loc, Place& place, const Answers<Lookup>& answers);
   Result<Void> remove_stray(Call& call, const Loc& loc, const Place& place,
                             const Answers<Lookup>& answers, Child child);
+  Result<Void> rename_in_trash(Call& call, const Loc& loc, Child child, const Iatt& file);
   Result<Void> check_not_reserved(Call& call, const Loc& loc, const Answers<Lookup>& answers);
   void drop_stale_flag(Call& call, const Loc& loc, Place& place);
 };

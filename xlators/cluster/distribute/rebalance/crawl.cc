@@ -186,6 +186,7 @@ Result<Void> Rebalance::open_directory(Directory& directory) {
   else
     TRY_VOID(find_directory(directory));
   directory.scope = destinations_.enter(origin.parent_scope, origin.name, directory.inode->gfid());
+  if (directory.scope.is_trash()) state_of(*directory.inode).is_in_trash = true;
   directory.is_skipped = is_class_task() && directory.scope.kind == Destinations::Scope::Kind::bin;
   if (directory.is_skipped) return Void{};
   if (!directory.is_passed_through) {
