@@ -313,7 +313,7 @@ class S3Policies(S3Bucket):
 
 class S3Versions(S3Bucket):
     def prove(self, site):
-        self.create_bucket(site, "versions")
+        self.create_bucket(site, "versioned")
         s3_versions.set_versioning(self.client, self.bucket)
         self.contents = [os.urandom(5 * workload.MIB), b"second"]
         self.ids = [s3_versions.put_version(self.client, "/versions/a/key", data) for data in self.contents]
@@ -324,7 +324,7 @@ class S3Versions(S3Bucket):
         assert [version.id for version in listed] == [self.marker, *reversed(self.ids)]
         assert [s3_versions.get_version(self.client, "/versions/a/key", name) for name in self.ids] == self.contents
         assert s3_versions.delete_versions(self.client, self.bucket, listed[:2]) == []
-        assert (site.writer / "versions/a/key").read_bytes() == self.contents[0]
+        assert (site.writer / "versioned/a/key").read_bytes() == self.contents[0]
 
 
 class S3ObjectLock(S3Bucket):
