@@ -69,6 +69,7 @@ PROGRAMS = {
     "stray-write-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=StrayWrites.*"),
     "write-group-tests": ("tests/unit/xlators/cluster/replicate/round_trips_test", "--gtest_filter=WriteGroupsTest.*"),
     "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
+    "lost-lock-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=LostLocks.AHealer*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }
