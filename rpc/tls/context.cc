@@ -22,6 +22,7 @@
 #include "rpc/tls/authority.h"
 #include "rpc/tls/default_files.h"
 #include "rpc/tls/https_identity.h"
+#include "rpc/tls/key_update.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {
@@ -200,6 +201,7 @@ Result<Void> TlsContext::use_rules(const TlsRules& rules) {
                                 static_cast<unsigned>(list.size())) != 0)
       return unusable("cannot name the protocol " + rules.protocol);
   }
+  if (!tls::announce_key_updates(context_)) return unusable("cannot announce changes of keys");
   constexpr int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(context_, mode, rules.needs_authority ? record_refused_name : accept_any);
   needs_authority_ = rules.needs_authority;

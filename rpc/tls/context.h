@@ -41,7 +41,8 @@ struct TlsRules {
   bool serves_https = false;
   /// The file of the certificate is a credential (authority.h), and no other file is read.
   bool is_credential = false;
-  /// A connection in TLS 1.3 changes the key with which it sends after this many records.
+  /// A connection in TLS 1.3 changes the key with which it sends after this many records, if it
+  /// serves HTTPS or its peer accepts that (key_update.h).
   std::uint32_t key_records_max = key_records_default;
   /// The sentence that explains why the files are needed, if they cannot be loaded; empty: the
   /// volume's options ask for them.

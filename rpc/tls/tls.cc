@@ -17,6 +17,7 @@
 #include "core/check.h"
 #include "core/sync.h"
 #include "rpc/tls/diagnosis.h"
+#include "rpc/tls/key_update.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {
@@ -320,6 +321,7 @@ Result<std::size_t> TlsTransport::encrypt(std::span<const iovec> pieces, std::si
 // Each side limits the use of its own key, so the peer is not asked to change its key too. OpenSSL
 // sends the message with the next write. TLS 1.2, which only HTTPS accepts, has no such message.
 Result<Void> TlsTransport::count_record() {
+  if (!context_->serves_https() && !tls::peer_accepts_key_updates(session_)) return Void{};
   if (key_records_ >= context_->key_records_max_ && SSL_version(session_) == TLS1_3_VERSION &&
       SSL_is_init_finished(session_) == 1) {
     if (SSL_key_update(session_, SSL_KEY_UPDATE_NOT_REQUESTED) != 1)

@@ -43,17 +43,17 @@ def test_their_client_on_our_brick_and_our_glusterd(box):
     check(box, box.ours, box.theirs, True)
 
 
-def test_their_brick_follows_our_changes_of_the_key(box):
+def test_their_brick_stays_connected_beyond_our_limit_of_records_per_key(box):
+    """A change of the key would make GlusterFS corrupt a record about once in 50 of these writes."""
     authority, server, client = Authority(box), box.node(box.theirs, glusterd=False), box.node(box.ours, glusterd=False)
     for node in (server, client):
         authority.equip(node)
     server.start_glusterd()
     volume = Volume.create(server, options=ON)
-    mount = client.mount(server, volume.name, "xlator-option=*-client-*.ashlar.ssl-key-records=3")
+    mount = client.mount(server, volume.name, "xlator-option=*-client-*.ashlar.ssl-key-records=1")
     data = os.urandom(4 << 20)
-    (mount / "file").write_bytes(data)
-    for number in range(20):
-        (mount / str(number)).write_text("text")
+    for _ in range(100):
+        (mount / "file").write_bytes(data)
     assert (volume.brick / "file").read_bytes() == data and "disconnected" not in mount.log()
 
 

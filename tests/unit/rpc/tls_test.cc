@@ -9,10 +9,12 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include <utility>
 
 #include "core/files.h"
 #include "core/real_lane.h"
 #include "core/sync.h"
+#include "rpc/tls/key_update.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {
@@ -95,54 +97,79 @@ TEST_F(Tls, CarriesMoreThanASocketHolds) {
   EXPECT_TRUE(received == sent);
 }
 
-// The server is OpenSSL's own, which reports each message of the protocol that it receives.
-TEST_F(Tls, ChangesItsKeyAfterTheLimitOfRecords) {
-  rules_.key_records_max = 10;
-  identity("server");
-  const std::unique_ptr<SSL_CTX, tls::Freed<SSL_CTX, SSL_CTX_free>> context(
-      SSL_CTX_new(TLS_server_method()));
-  SSL_CTX_use_certificate_chain_file(context.get(), (directory_ + "/server.pem").c_str());
-  SSL_CTX_use_PrivateKey_file(context.get(), (directory_ + "/server.key").c_str(),
-                              SSL_FILETYPE_PEM);
-  SSL_CTX_set_num_tickets(context.get(), 0);
-  int updates = 0;
-  SSL_CTX_set_msg_callback(
-      context.get(), [](int, int, int type, const void* message, std::size_t, SSL*, void* count) {
-        if (type == SSL3_RT_HANDSHAKE && *static_cast<const char*>(message) == SSL3_MT_KEY_UPDATE)
-          ++*static_cast<int*>(count);
-      });
-  SSL_CTX_set_msg_callback_arg(context.get(), &updates);
-  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
-  const std::string path = directory_ + "/socket";
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
-  const Descriptor listener(::socket(AF_UNIX, SOCK_STREAM, 0));
-  ASSERT_EQ(::bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
-  ASSERT_EQ(::listen(listener.get(), 1), 0);
-  std::string sent, received;
-  std::thread server([&] {
-    const Descriptor socket(::accept(listener.get(), nullptr, nullptr));
-    const std::unique_ptr<SSL, tls::Freed<SSL, SSL_free>> session(SSL_new(context.get()));
-    SSL_set_fd(session.get(), socket.get());
-    SSL_set_accept_state(session.get());
-    for (char byte = 0; SSL_read(session.get(), &byte, 1) == 1;) received += byte;
-  });
-  RealLane lane;
-  lane.spawn([&] {
-    auto below = connect_transport(lane, Endpoint::unix_socket(path), {});
-    auto transport = TlsTransport::start(Side::client, *std::move(below), identity("client"));
-    for (char byte = 1; transport && byte <= 45; ++byte) {
-      const iovec piece{.iov_base = &byte, .iov_len = 1};
-      EXPECT_EQ((*transport)->try_send({&piece, 1}).value_or(0), 1u);
-      sent += byte;
-    }
-    if (transport) (*transport)->shut_down();
-    lane.stop();
-  });
-  lane.run();
-  server.join();
-  EXPECT_EQ(received.size(), 45u);
-  EXPECT_EQ(received, sent);
-  EXPECT_EQ(updates, 4);
+/// The peer is OpenSSL's own, which reports each message of the protocol that it receives.
+class TlsKeyUpdate : public Tls {
+ protected:
+  void SetUp() override {
+    Tls::SetUp();
+    rules_.key_records_max = 10;
+    identity("peer");
+    SSL_CTX_use_certificate_chain_file(peer_.get(), (directory_ + "/peer.pem").c_str());
+    SSL_CTX_use_PrivateKey_file(peer_.get(), (directory_ + "/peer.key").c_str(), SSL_FILETYPE_PEM);
+    SSL_CTX_set_num_tickets(peer_.get(), 0);
+    SSL_CTX_set_msg_callback(
+        peer_.get(), [](int, int, int type, const void* message, std::size_t, SSL*, void* count) {
+          if (type == SSL3_RT_HANDSHAKE && *static_cast<const char*>(message) == SSL3_MT_KEY_UPDATE)
+            ++*static_cast<int*>(count);
+        });
+    SSL_CTX_set_msg_callback_arg(peer_.get(), &updates_);
+  }
+
+  /// Sends 45 records to the peer, and returns how often the key has changed meanwhile.
+  int count_updates(Side own_side) {
+    const std::string path = directory_ + "/socket";
+    std::filesystem::remove(path);
+    sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+    path.copy(address.sun_path, sizeof address.sun_path - 1);
+    const Descriptor listener(::socket(AF_UNIX, SOCK_STREAM, 0));
+    EXPECT_EQ(::bind(listener.get(), reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+    EXPECT_EQ(::listen(listener.get(), 1), 0);
+    std::string sent, received;
+    std::thread peer([&] {
+      const Descriptor socket(::accept(listener.get(), nullptr, nullptr));
+      const std::unique_ptr<SSL, tls::Freed<SSL, SSL_free>> session(SSL_new(peer_.get()));
+      SSL_set_fd(session.get(), socket.get());
+      (own_side == Side::client ? SSL_set_accept_state : SSL_set_connect_state)(session.get());
+      for (char byte = 0; SSL_read(session.get(), &byte, 1) == 1;) received += byte;
+    });
+    RealLane lane;
+    lane.spawn([&] {
+      auto below = connect_transport(lane, Endpoint::unix_socket(path), {});
+      auto transport = TlsTransport::start(own_side, *std::move(below), identity("own"));
+      for (char byte = 1; transport && byte <= 45; ++byte) {
+        const iovec piece{.iov_base = &byte, .iov_len = 1};
+        EXPECT_EQ((*transport)->try_send({&piece, 1}).value_or(0), 1u);
+        sent += byte;
+      }
+      if (transport) (*transport)->shut_down();
+      lane.stop();
+    });
+    lane.run();
+    peer.join();
+    EXPECT_EQ(received.size(), 45u);
+    EXPECT_EQ(received, sent);
+    return std::exchange(updates_, 0);
+  }
+
+  const std::unique_ptr<SSL_CTX, tls::Freed<SSL_CTX, SSL_CTX_free>> peer_{
+      SSL_CTX_new(TLS_method())};
+  int updates_ = 0;
+};
+
+TEST_F(TlsKeyUpdate, ChangesTheKeyAfterTheLimitOfRecords) {
+  ASSERT_TRUE(tls::announce_key_updates(peer_.get()));
+  EXPECT_EQ(count_updates(Side::client), 4);
+  EXPECT_EQ(count_updates(Side::server), 4);
+}
+
+TEST_F(TlsKeyUpdate, KeepsTheKeyForAPeerThatHasNotAnnouncedSupport) {
+  EXPECT_EQ(count_updates(Side::client), 0);
+  EXPECT_EQ(count_updates(Side::server), 0);
+}
+
+TEST_F(TlsKeyUpdate, HttpsNeedsNoAnnouncement) {
+  rules_.serves_https = true;
+  EXPECT_EQ(count_updates(Side::server), 4);
 }
 
 TEST_F(Tls, BothSidesChangeTheirKeysWhileTheyTalk) {
