@@ -9,7 +9,7 @@ project('ashlar', 'cpp',
 
 cpp = meson.get_compiler('cpp')
 project_args = [
-  '-std=c++2b', '-D_FILE_OFFSET_BITS=64', '-D_GNU_SOURCE',
+  '-std=c++23', '-D_FILE_OFFSET_BITS=64', '-D_GNU_SOURCE',
   cpp.get_supported_arguments(
     '-Wconversion', '-Wno-sign-conversion', '-Wshadow', '-Woverloaded-virtual',
     '-Wno-missing-field-initializers', '-fno-plt',
@@ -146,5 +146,5 @@ import('pkgconfig').generate(core_lib,
   description: 'Headers and library for translators of the Ashlar distributed filesystem',
   subdirs: 'ashlar',
   requires: ['fmt'],
-  extra_cflags: ['-std=c++2b', '-D_FILE_OFFSET_BITS=64', '-D_GNU_SOURCE'],
+  extra_cflags: ['-std=c++23', '-D_FILE_OFFSET_BITS=64', '-D_GNU_SOURCE'],
   variables: {'xlatordir': '${libdir}/ashlar/xlator'})

@@ -12,8 +12,9 @@ foreach name : ['csi', 'registration']
 endforeach
 
 # gRPC's headers are slow to compile, so they and the generated code are one unit of their own.
+# Debian 12's Abseil includes <ciso646>, which has a #warning in the library of GCC 16.
 csi_grpc_lib = static_library('ashlar-csi-grpc', 'grpc_server.cc', csi_messages,
-  cpp_args: [csi_version, '-Wno-conversion', '-Wno-shadow'], override_options: off_data_path,
+  cpp_args: [csi_version, '-Wno-conversion', '-Wno-shadow', '-Wno-cpp'], override_options: off_data_path,
   dependencies: [core_dep, grpc_deps])
 
 executable('ashlar-csi',

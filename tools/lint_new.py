@@ -155,7 +155,7 @@ class ClangTidy:
         folders = [flag for flag in self.flags if flag.startswith("-I") and not flag.startswith("-I/")]
         if not path.startswith("csi/"):  # the code that protoc generates checks the version of the library's headers
             folders.append("-nostdinc")
-        inputs = output_of("g++", "-std=c++2b", "-x", "c++", "-w", "-MM", "-MG", *folders, path).split()
+        inputs = output_of("g++", "-std=c++23", "-x", "c++", "-w", "-MM", "-MG", *folders, path).split()
         code = b"".join(map(self.code_digest, sorted(set(filter(os.path.isfile, inputs)))))
         return self.stamps / hashlib.sha256(self.settings + path.encode() + code).hexdigest()
 

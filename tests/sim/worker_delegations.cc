@@ -12,13 +12,14 @@ std::string compared_attributes(const Iatt& stat) {
 
 }  // namespace
 
-/// A listing acquires a directory. Other workers change the root meanwhile.
+/// A listing acquires a directory. Other workers change the root meanwhile. If a fault makes the
+/// listing fail, the worker continues without the directory.
 void Worker::acquire_directories() {
-  if (draw(2) == 0) session_->list(session_->root());
+  if (draw(2) == 0) std::ignore = session_->list(session_->root());
   for (const char* name : {"d", "e"}) {
     const auto place = session_->find(domain_->name + name);
     if (place && place->stat && place->stat->is_dir() && draw(4) > 0)
-      session_->list(place->loc.inode);
+      std::ignore = session_->list(place->loc.inode);
   }
 }
 

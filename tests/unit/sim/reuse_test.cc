@@ -43,7 +43,8 @@ class Names {
           break;
         case 2:
         case 3:
-          client.send(Unlink{.loc = Loc::of(client.root(), name)});
+          // The name may not exist.
+          std::ignore = client.send(Unlink{.loc = Loc::of(client.root(), name)});
           break;
         case 4:
           replace(client, name);
@@ -61,12 +62,14 @@ class Names {
   void create(SimClient& client, const std::string& at, const std::string& name) {
     const Gfid gfid = client.lane().new_gfid();
     given_[name].insert(gfid);
-    client.create(at, O_CREAT | O_EXCL | O_RDWR, gfid);
+    std::ignore = client.create(at, O_CREAT | O_EXCL | O_RDWR, gfid);  // the name may exist
   }
   void replace(SimClient& client, const std::string& name) {
     const std::string draft = "draft" + std::to_string(++drafts_);
     create(client, draft, name);
-    client.send(Rename{.from = Loc::of(client.root(), draft), .to = Loc::of(client.root(), name)});
+    // The rename races with the other clients. Only what lookups and listings show is checked.
+    std::ignore = client.send(
+        Rename{.from = Loc::of(client.root(), draft), .to = Loc::of(client.root(), name)});
   }
   void list(SimClient& client) {
     const auto opened = client.send(Opendir{.loc = Loc::of(client.root())});

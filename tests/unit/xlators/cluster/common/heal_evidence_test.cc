@@ -1,6 +1,8 @@
 // A failed request is no reason for heal to remove a name.
 #include <sys/xattr.h>
 
+#include <climits>
+
 #include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/lost_journals.h"
 

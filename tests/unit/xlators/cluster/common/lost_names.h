@@ -29,7 +29,7 @@ inline void lose_a_name_of_an_open_file(SimGroup& group, std::size_t reached) {
       return is_dead && (brick != reached || fop != "unlink") ? Errno::notconn : Errno::ok;
     };
   }
-  remover.send(Unlink{.loc = victim});
+  std::ignore = remover.send(Unlink{.loc = victim});  // a client that has died gets no reply
   for (std::size_t brick = 0; brick < group.size(); ++brick)
     EXPECT_EQ(std::filesystem::exists(group.path(brick) + "/f"), brick != reached);
   dying->stop();

@@ -115,7 +115,9 @@ TEST_F(FileMove, ALinkToTheSourceOfADeadMigrationIsKept) {
       above_leaves = nullptr;
       Nursery linker;
       bool has_begun = !is_concurrent;
-      if (!is_concurrent) EXPECT_TRUE(user.send(link));
+      if (!is_concurrent) {
+        EXPECT_TRUE(user.send(link));
+      }
       Gate& target = SimGroup::gate(graph_of_last_client(), file.target);
       target.before = [&](std::string_view fop) {
         if (fop != Fsync::name || std::exchange(has_begun, true)) return Errno::ok;

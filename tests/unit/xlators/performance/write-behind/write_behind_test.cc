@@ -85,6 +85,10 @@ class WriteBehindTest : public XlatorTest {
     Call call{.uid = 1000, .pid = 42};
     return send(call, Write{.fd = fd, .offset = offset, .data = Payload(IoBuf::copy_of(text))});
   }
+  void must_write(std::uint64_t offset, std::string_view text) {
+    const auto reply = write(offset, text);
+    EXPECT_TRUE(reply) << describe(reply.error());
+  }
   std::string read(std::uint64_t offset, std::uint32_t size) {
     Call call;
     auto reply = send(call, Read{.fd = fd, .offset = offset, .size = size});
@@ -136,13 +140,13 @@ TEST_F(WriteBehindTest, AWriteIsAnsweredAtOnceAndSyncedByFsync) {
 
 TEST_F(WriteBehindTest, LooksSeeWhatWasWritten) {
   with_file([&] {
-    write(0, "0123456789");
+    must_write(0, "0123456789");
     EXPECT_EQ(size(), 10u);
-    write(4096, "far");
+    must_write(4096, "far");
     EXPECT_EQ(read(4096, 10), "far");
-    write(2, "xx");
+    must_write(2, "xx");
     EXPECT_EQ(read(0, 6), "01xx45");
-    write(8192, "end");
+    must_write(8192, "end");
     Call call;
     auto found = send(call, Lookup{.loc = Loc::of(inode(1, S_IFDIR), "name")});
     ASSERT_TRUE(found);
@@ -157,7 +161,7 @@ TEST_F(WriteBehindTest, ALookupThatAWriteOvertakesIsMadeAgain) {
       this_fiber::sleep_for(2ms);
       return Lookup::Reply{.stat = before};
     });
-    write(0, "0123456789");
+    must_write(0, "0123456789");
     Call call;
     auto found = send(call, Lookup{.loc = Loc::of(inode(1, S_IFDIR), "name")});
     ASSERT_TRUE(found);
@@ -167,7 +171,7 @@ TEST_F(WriteBehindTest, ALookupThatAWriteOvertakesIsMadeAgain) {
 
 TEST_F(WriteBehindTest, AHoleBeforeAWaitingWriteReadsAsZeros) {
   with_file([&] {
-    write(100, "x");
+    must_write(100, "x");
     EXPECT_EQ(read(0, 10), std::string(10, '\0'));
   });
 }
@@ -175,7 +179,7 @@ TEST_F(WriteBehindTest, AHoleBeforeAWaitingWriteReadsAsZeros) {
 TEST_F(WriteBehindTest, AdjacentSmallWritesAreJoined) {
   with_file([&] {
     const std::string page(4096, 'p');
-    for (int i = 0; i < 64; ++i) write(static_cast<std::uint64_t>(i) * 4096, page);
+    for (int i = 0; i < 64; ++i) must_write(static_cast<std::uint64_t>(i) * 4096, page);
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_EQ(content.size(), 64u * 4096);
     EXPECT_LE(writes, 4);
@@ -185,15 +189,15 @@ TEST_F(WriteBehindTest, AdjacentSmallWritesAreJoined) {
 TEST_F(WriteBehindTest, ScatteredWritesFlyTogetherButThoseThatMeetDoNot) {
   with_file([&] {
     content.resize(1 << 20);
-    write(0, "first");
+    must_write(0, "first");
     EXPECT_EQ(fsync(), Errno::ok);  // the size of the file is known from here
-    for (int i = 0; i < 16; ++i) write(static_cast<std::uint64_t>(i) * 8192, "scattered");
+    for (int i = 0; i < 16; ++i) must_write(static_cast<std::uint64_t>(i) * 8192, "scattered");
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_GT(in_flight_max, 8);
     in_flight_max = 0;
     for (char c : {'a', 'b', 'c', 'd', 'e'}) {
-      write(0, std::string(64, c));
-      write(9000, "a write between keeps them from being joined");
+      must_write(0, std::string(64, c));
+      must_write(9000, "a write between keeps them from being joined");
     }
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_EQ(content.substr(0, 64), std::string(64, 'e'));
@@ -203,13 +207,13 @@ TEST_F(WriteBehindTest, ScatteredWritesFlyTogetherButThoseThatMeetDoNot) {
 TEST_F(WriteBehindTest, SmallWritesLeaveTogetherWhileOthersFly) {
   with_file([&] {
     content.resize(1 << 20);
-    write(0, "first");
+    must_write(0, "first");
     EXPECT_EQ(fsync(), Errno::ok);  // the size of the file is known from here
     in_flight_max = writes = 0;
-    for (int i = 0; i < 8; ++i) write(static_cast<std::uint64_t>(i) * 8192, "one of few");
+    for (int i = 0; i < 8; ++i) must_write(static_cast<std::uint64_t>(i) * 8192, "one of few");
     this_fiber::sleep_for(1ns);
     EXPECT_EQ(in_flight_max, 1) << "the others wait for company, or for the first to come back";
-    write(100000, "enough");
+    must_write(100000, "enough");
     this_fiber::sleep_for(1ns);
     EXPECT_GE(in_flight_max, 8);
     this_fiber::sleep_for(10s);
@@ -222,9 +226,9 @@ TEST_F(WriteBehindTest, AWriterWaitsWhenTheWindowIsFull) {
       [&] {
         const std::string block(256 << 10, 'b');
         const Nanos start = lane.now();
-        for (int i = 0; i < 2; ++i) write(static_cast<std::uint64_t>(i) << 18, block);
+        for (int i = 0; i < 2; ++i) must_write(static_cast<std::uint64_t>(i) << 18, block);
         EXPECT_EQ(lane.now(), start);
-        write(2 << 18, block);
+        must_write(2 << 18, block);
         EXPECT_GT(lane.now(), start);
       },
       {{"cache-size", "512KB"}});
@@ -233,7 +237,7 @@ TEST_F(WriteBehindTest, AWriterWaitsWhenTheWindowIsFull) {
 TEST_F(WriteBehindTest, SynchronousWritesWait) {
   with_file([&] {
     fd = FdPtr(new Fd(inode(7), O_WRONLY | O_DSYNC));
-    write(0, "now");
+    must_write(0, "now");
     EXPECT_EQ(content, "now");
   });
 }
@@ -242,7 +246,7 @@ TEST_F(WriteBehindTest, DirectWritesWaitWhenAskedTo) {
   with_file(
       [&] {
         fd = FdPtr(new Fd(inode(7), O_WRONLY | O_DIRECT));
-        write(0, "now");
+        must_write(0, "now");
         EXPECT_EQ(content, "now");
       },
       {{"strict-O_DIRECT", "on"}});
@@ -292,7 +296,7 @@ TEST_F(WriteBehindTest, AShortAppendFailsIfAnotherClientAppendsBeforeItsRemainde
 TEST_F(WriteBehindTest, AppendsStayInOrder) {
   with_file([&] {
     fd = FdPtr(new Fd(inode(7), O_WRONLY | O_APPEND));
-    for (std::uint64_t i = 0; i < 8; ++i) write(i * 2 % 16, "ab");
+    for (std::uint64_t i = 0; i < 8; ++i) must_write(i * 2 % 16, "ab");
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_EQ(in_flight_max, 1);
   });
@@ -304,7 +308,7 @@ TEST_F(WriteBehindTest, AStreamMovesMegabytesPerRoundTrip) {
     const std::string block(128 << 10, 'b');
     for (const char* pass : {"extends the file", "overwrites it"}) {
       writes = 0;
-      for (std::uint64_t i = 0; i < 256; ++i) write(i * block.size(), block);
+      for (std::uint64_t i = 0; i < 256; ++i) must_write(i * block.size(), block);
       EXPECT_EQ(fsync(), Errno::ok);
       EXPECT_LE(writes, 18) << pass;
     }
@@ -320,7 +324,7 @@ TEST_F(WriteBehindTest, ManyFilesShareFourWindows) {
     for (; lane.now() == start; ++acknowledged) {
       if (acknowledged % 8 == 0)
         fd = FdPtr(new Fd(inode(static_cast<std::uint8_t>(7 + acknowledged)), O_RDWR));
-      write(acknowledged % 8 * block.size(), block);
+      must_write(acknowledged % 8 * block.size(), block);
     }
     EXPECT_EQ(acknowledged, 34u) << "the fifth file waits with its second write";
   });
@@ -328,10 +332,10 @@ TEST_F(WriteBehindTest, ManyFilesShareFourWindows) {
 
 TEST_F(WriteBehindTest, AnFsyncWaitsForDataWithWhichALaterWriteMerges) {
   with_file([&] {
-    write(0, "in flight,");
-    write(10, "waiting,");
+    must_write(0, "in flight,");
+    must_write(10, "waiting,");
     Nursery other_thread;
-    other_thread.spawn([&] { write(18, "later"); });
+    other_thread.spawn([&] { must_write(18, "later"); });
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_TRUE(synced.starts_with("in flight,waiting,")) << synced;
     other_thread.join();
@@ -397,7 +401,7 @@ TEST_F(WriteBehindTest, WithoutTricklingAWriteIsHeldBackOnlyBriefly) {
 TEST_F(WriteBehindTest, AShortWriteGoesOn) {
   with_file([&] {
     short_write = 3;
-    write(0, "0123456789");
+    must_write(0, "0123456789");
     EXPECT_EQ(fsync(), Errno::ok);
     EXPECT_EQ(content, "0123456789");
     EXPECT_EQ(writes, 4);
@@ -472,7 +476,7 @@ TEST_F(WriteBehindTest, NothingIsTruncatedOrReadOverAFailedWrite) {
 
 TEST_F(WriteBehindTest, ACloseIsAnsweredAtOnceAndALockAfterItWaits) {
   with_flush_behind([&] {
-    write(0, "data");
+    must_write(0, "data");
     const Nanos start = lane.now();
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(lane.now(), start);
@@ -489,13 +493,13 @@ TEST_F(WriteBehindTest, ALockIsGivenBackAfterAllWrites) {
     const FdPtr lock(new Fd(inode(8), O_RDWR));
     Call call;
     ASSERT_TRUE(send(call, Lk{.fd = lock, .cmd = LockCmd::setlk, .flock = {.type = Flock::write}}));
-    write(0, "data");
+    must_write(0, "data");
     EXPECT_EQ(writes, 0);
     ASSERT_TRUE(
         send(call, Lk{.fd = lock, .cmd = LockCmd::setlk, .flock = {.type = Flock::unlock}}));
     EXPECT_EQ(content, "data");
     // By closing, too, and not later: somebody may try it at once.
-    write(0, "more");
+    must_write(0, "more");
     const int before = flushes;
     ASSERT_TRUE(send(call, Flush{.fd = lock}));
     EXPECT_EQ(flushes, before + 1);
@@ -529,7 +533,7 @@ TEST_F(WriteBehindTest, AFailedWriteIsNotRetriedAfterAnUnlock) {
 
 TEST_F(WriteBehindTest, ACloseWaitsForTheDataAndKeepsNoState) {
   with_file([&] {
-    write(0, "data");
+    must_write(0, "data");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(flushes, 1);
     EXPECT_EQ(content, "data");
@@ -583,7 +587,7 @@ TEST_F(WriteBehindTest, AClosedFileTakesNoMemory) {
     const auto is_remembered = [&] {
       return fd->inode()->slots().get<Slot>(graph->top().index()) != nullptr;
     };
-    write(0, "data");
+    must_write(0, "data");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_TRUE(is_remembered());
     this_fiber::sleep_for(10ms);
@@ -602,7 +606,7 @@ TEST_F(WriteBehindTest, AClosedFileTakesNoMemory) {
       EXPECT_EQ(found->stat.size, 9u);
     });
     this_fiber::yield();
-    write(4, " more");
+    must_write(4, " more");
     EXPECT_EQ(flush(), Errno::ok);
     looker.join();
   });
@@ -610,7 +614,7 @@ TEST_F(WriteBehindTest, AClosedFileTakesNoMemory) {
 
 TEST_F(WriteBehindTest, TheEndOfTheGraphWaitsForWrites) {
   with_flush_behind([&] {
-    write(0, "last words");
+    must_write(0, "last words");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(content, "");
   });
@@ -619,7 +623,7 @@ TEST_F(WriteBehindTest, TheEndOfTheGraphWaitsForWrites) {
 
 TEST_F(WriteBehindTest, CatchingUpWaitsForWritesOfClosedFiles) {
   with_flush_behind([&] {
-    write(0, "last words");
+    must_write(0, "last words");
     EXPECT_EQ(flush(), Errno::ok);
     EXPECT_EQ(content, "");
     graph->catch_up();
@@ -630,7 +634,7 @@ TEST_F(WriteBehindTest, CatchingUpWaitsForWritesOfClosedFiles) {
 
 TEST_F(WriteBehindTest, AnXattrIsReadWithoutWaiting) {
   with_file([&] {
-    write(0, "data");
+    must_write(0, "data");
     const Nanos start = lane.now();
     Call call;
     ASSERT_TRUE(send(call, Getxattr{.loc = Loc::of(inode(7)), .name_ = "security.capability"}));
@@ -641,7 +645,7 @@ TEST_F(WriteBehindTest, AnXattrIsReadWithoutWaiting) {
 TEST_F(WriteBehindTest, NothingHappensWhenItPassesThrough) {
   with_file(
       [&] {
-        write(0, "now");
+        must_write(0, "now");
         EXPECT_EQ(content, "now");
       },
       {{"pass-through", "on"}});

@@ -58,7 +58,9 @@ TEST_F(UnlinkedTest, AGfidLeadsNowhereOnceTheLastNameIsGone) {
       ASSERT_TRUE(start(lane));
       FdPtr fd = create(root(), "f" + std::to_string(seed));
       Nursery beside;
-      beside.spawn([&] { send(Read{.fd = Fd::anonymous(fd->inode(), O_RDWR), .size = 1}); });
+      // The read fails if the unlink comes first.
+      beside.spawn(
+          [&] { std::ignore = send(Read{.fd = Fd::anonymous(fd->inode(), O_RDWR), .size = 1}); });
       must(Unlink{.loc = Loc::of(root(), "f" + std::to_string(seed))});
       beside.join();
       EXPECT_EQ(error_of(Lookup{.loc = Loc::of(fd->inode())}), Errno::noent) << "seed " << seed;
