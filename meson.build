@@ -49,6 +49,9 @@ if get_option('optimization') in ['2', '3']
   add_project_arguments('-fno-semantic-interposition', language: 'cpp')
   add_project_link_arguments('-Wl,-Bsymbolic-functions', language: 'cpp')
 endif
+# LD_LIBRARY_PATH must come before the prefix, or an image would run with the libraries of an installed Ashlar.
+# Not every toolchain has this option as its default.
+add_project_link_arguments('-Wl,--enable-new-dtags', language: ['c', 'cpp'])
 # A release is hardened. A build with tests keeps the flags that its compiler cache knows, unless it is that of the
 # packages, whose objects the release check links into the simulators.
 if get_option('optimization') in ['2', '3'] and (not get_option('tests') or get_option('prefix') == '/usr')
