@@ -1,6 +1,8 @@
 // Reads, writes and truncations of files.
 #include <fcntl.h>
 
+#include <mutex>
+
 #include "protocol/cluster/sync_at_close.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"

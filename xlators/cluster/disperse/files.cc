@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <mutex>
+
 #include "core/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"

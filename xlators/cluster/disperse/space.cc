@@ -2,6 +2,8 @@
 #include <fcntl.h>
 #include <linux/falloc.h>
 
+#include <mutex>
+
 #include "protocol/encoding/zeros.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"

@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <mutex>
+
 #include "core/mount_identity.h"
 #include "core/reached.h"
 #include "protocol/recovery/clock_jump.h"

@@ -1,6 +1,8 @@
 // The self-heal daemon's schedule, its statistics, and its full crawl.
 #include "xlators/cluster/common/heal/heal_daemon.h"
 
+#include <mutex>
+
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/fops/gone.h"

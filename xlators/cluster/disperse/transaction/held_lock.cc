@@ -2,6 +2,7 @@
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 #include <functional>
+#include <mutex>
 
 #include "core/invariant.h"
 #include "core/reached.h"

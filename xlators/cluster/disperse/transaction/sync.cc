@@ -1,6 +1,8 @@
 // Syncs under a lock, tracks the state to which bricks can roll back, and marks damaged fragments.
 #include <fcntl.h>
 
+#include <mutex>
+
 #include "core/reached.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/disperse/agreement.h"

@@ -1,6 +1,8 @@
 // The life of one lock: lock, pre-op, blame, post-op, unlock. transaction.h sends the changes.
 #include "xlators/cluster/replicate/transaction/held_lock.h"
 
+#include <mutex>
+
 #include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/compound_keys.h"
