@@ -27,12 +27,13 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
   Result<bool> feed(Lookahead& input) {
     namespace http = boost::beast::http;
     // Beast aborts if it has to continue with less than the shortest end of a chunked body.
+    // Newer versions consume the line of the last chunk first, after which fewer bytes may remain.
     constexpr std::string_view shortest_end = "0\r\n\r\n";
     if (input.view().size() < (is_within_chunk_header_ ? shortest_end.size() : 1)) return false;
     ErrorCode error;
     const bool is_in_body = is_header_done();
     input.consume(put(boost::asio::const_buffer(input.view().data(), input.view().size()), error));
-    is_within_chunk_header_ = is_in_body && error == http::error::need_more;
+    is_within_chunk_header_ = is_in_body && !is_past_last_chunk_ && error == http::error::need_more;
     if (error == http::error::need_more) return false;
     if (error == http::error::header_limit) return too_large();
     // Newer versions of Beast limit the line before a chunk themselves, and report it in this way.
@@ -70,6 +71,9 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
 #if BOOST_VERSION >= 109000
   void on_trailer_field_impl(boost::beast::http::field, Text, Text, ErrorCode&) override {}
 #endif
+  void on_chunk_header_impl(std::uint64_t bytes, Text, ErrorCode&) override {
+    is_past_last_chunk_ = bytes == 0;
+  }
   std::size_t on_chunk_body_impl(std::uint64_t, Text body, ErrorCode&) override {
     const std::size_t bytes = view(body).copy(room.data(), room.size());
     room = room.subspan(bytes);
@@ -80,10 +84,10 @@ class RequestReader::Parser final : public boost::beast::http::basic_parser<true
   void on_response_impl(int, Text, int, ErrorCode&) override {}
   void on_header_impl(ErrorCode&) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>&, ErrorCode&) override {}
-  void on_chunk_header_impl(std::uint64_t, Text, ErrorCode&) override {}
   void on_finish_impl(ErrorCode&) override {}
 
   bool is_within_chunk_header_ = false;
+  bool is_past_last_chunk_ = false;
 };
 
 RequestReader::RequestReader(Source& wire) : input_(wire, head_bytes_max) {}

@@ -45,6 +45,15 @@ TEST(S3Http, ReadsAnEmptyChunkedBodyInPiecesOfAnySize) {
   }
 }
 
+TEST(S3Http, WaitsForNothingAfterTheEndOfAChunkedBody) {
+  for (const std::string trailer : {"", "Late: 1\r\n", "A:\r\n"}) {
+    const std::string text =
+        "PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n" + trailer + "\r\n";
+    for (std::size_t piece_bytes = 1; piece_bytes <= text.size(); ++piece_bytes)
+      EXPECT_EQ(requests_in(text, piece_bytes), "PUT /a hi;") << piece_bytes;
+  }
+}
+
 TEST(S3Http, JoinsRepeatedHeadersUnderLowercaseNames) {
   TextSource wire("GET / HTTP/1.0\r\nX-Amz-Meta-A: 1\r\nx-amz-meta-a:  2 \r\n\r\n");
   const RequestHead head = RequestReader(wire).read_head().value();
