@@ -210,6 +210,12 @@ def parses_with_gcc(command: list[str]) -> bool:
     return gcc.run([], [gcc.stamp_for(inputs)], "build")
 
 
+def gcc_compilers() -> list[str]:
+    """Returns the default GCC, and also Debian's if its version differs, because that one builds the packages."""
+    names = ("g++", f"{os.uname().machine}-linux-gnu-g++")
+    return list({output_of(name, "-dumpfullversion"): name for name in names}.values())
+
+
 def check_with_gcc(base: str) -> bool:
     """Parses the changed sources with GCC and the flags of their units. A header stands for the source of its name."""
     listed = Path("build/compile_commands.json")
@@ -226,10 +232,10 @@ def check_with_gcc(base: str) -> bool:
         sources = [os.path.relpath(name, "build") for name in names if os.path.relpath(name) in changed]
         flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std=")) and "__cpp_" not in word]
         if sources:
-            commands.append(["g++", *flags, *GCC_WARNINGS, "-fsyntax-only", "-xc++", "-c", os.devnull,
+            commands.append([*flags, *GCC_WARNINGS, "-fsyntax-only", "-xc++", "-c", os.devnull,
                              *(word for source in sources for word in ("-include", source))])
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        outcomes = list(pool.map(parses_with_gcc, commands))
+        outcomes = list(pool.map(parses_with_gcc, [[gcc, *words] for gcc in gcc_compilers() for words in commands]))
     return not commands or report(f"GCC on {len(commands)} changed units", all(outcomes))
 
 
