@@ -316,13 +316,13 @@ class S3Versions(S3Bucket):
         self.create_bucket(site, "versioned")
         s3_versions.set_versioning(self.client, self.bucket)
         self.contents = [os.urandom(5 * workload.MIB), b"second"]
-        self.ids = [s3_versions.put_version(self.client, "/versions/a/key", data) for data in self.contents]
-        self.marker = s3_versions.delete_version(self.client, "/versions/a/key")
+        self.ids = [s3_versions.put_version(self.client, "/versioned/a/key", data) for data in self.contents]
+        self.marker = s3_versions.delete_version(self.client, "/versioned/a/key")
 
     def check(self, site):
         listed = s3_versions.versions(self.client, self.bucket)
         assert [version.id for version in listed] == [self.marker, *reversed(self.ids)]
-        assert [s3_versions.get_version(self.client, "/versions/a/key", name) for name in self.ids] == self.contents
+        assert [s3_versions.get_version(self.client, "/versioned/a/key", name) for name in self.ids] == self.contents
         assert s3_versions.delete_versions(self.client, self.bucket, listed[:2]) == []
         assert (site.writer / "versioned/a/key").read_bytes() == self.contents[0]
 
