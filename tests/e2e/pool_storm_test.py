@@ -24,7 +24,7 @@ class Operator:
         self.made, self.refused, self.cut_off = {}, {}, {}
         self.counts = {"done": 0, "failed": 0}
         self._stop = threading.Event()
-        self._worker = threading.Thread(target=self._work)
+        self._worker = threading.Thread(target=self._work, daemon=True)  # a failed test must not wait for it
         self._worker.start()
 
     def _give(self, *words):

@@ -172,6 +172,12 @@ class Node:
                 continue  # ended meanwhile
         return found
 
+    def signal_all(self, program, signum):
+        """Sends a signal to the node's processes of `program`, except those that end first."""
+        for pid in self.pids(program):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signum)
+
     def stop(self):
         """Ends the node's processes, gently first; the namespace would end them anyway."""
         programs = ("glusterd", "glusterfsd", "glusterfs")

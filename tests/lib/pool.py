@@ -1,6 +1,5 @@
 """Pools of several nodes, and volumes across them."""
 
-import os
 import signal
 
 from lib.shell import run, wait_for_daemon
@@ -31,8 +30,7 @@ def connected(node):
 def kill_host(node):
     """Kills all that runs on the node, as a power failure would."""
     for program in ("glusterd", "glusterfsd", "glusterfs"):
-        for pid in node.pids(program):
-            os.kill(pid, signal.SIGKILL)
+        node.signal_all(program, signal.SIGKILL)
 
 
 def set_link(node, is_up):

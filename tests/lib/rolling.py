@@ -1,6 +1,5 @@
 """Helpers for tests that replace the software of one node after another."""
 
-import os
 import signal
 import threading
 import time
@@ -14,8 +13,7 @@ def power_off(nodes):
     """Ends all that runs, volumes being started, as a maintenance of the machines does."""
     for node in nodes:
         for program in PROGRAMS:
-            for pid in node.pids(program):
-                os.kill(pid, signal.SIGTERM)
+            node.signal_all(program, signal.SIGTERM)
     wait_for("the end of all daemons", lambda: not any(n.pids(p) for n in nodes for p in PROGRAMS))
 
 
