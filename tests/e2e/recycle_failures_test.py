@@ -246,11 +246,13 @@ def test_an_arbiter_needs_inodes_but_no_bytes(box):
 
 @timeout(300)
 def test_expiry_stops_when_it_frees_nothing(box):
-    volume, mount = on_small_disks(box, "single")
+    volume, mount = on_small_disks(box, "single", (("features.recycle-min-free", "5%"),))
     write_and_delete(mount, 40, MIB // 2)
     # Open descriptors hold the blocks, as the reflinks of a snapshot would.
     holders = [open(path, "rb") for path in (volume.brick / BIN).glob("*/*/*")]
     occupy(volume.brick, 90)
+    # The shortage begins only now. If it grew after the daemon's measurement, that could offset what the close frees.
+    volume.set("features.recycle-min-free", "15%")
     wait_for_log(volume, "freed nothing")
     time.sleep(12)  # two more passes of the daemon
     assert len(kept_files(volume.brick)) >= 38
