@@ -35,19 +35,25 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
 /// A quorum can lack an object that nobody has removed: the first of two bricks is a quorum by
 /// itself, and may have lost the object with its power or its disk.
 /// cost  1 round trip, and as Healer::heal_paths(). Suspends.
-bool Replicate::heal_if_missing(const Call& call, const Loc& loc) {
+Presence Replicate::heal_if_missing(const Call& call, const Loc& loc) {
   if (!healer_.can_begin() || call.pid == pids::heal_info || call.pid == pids::self_heal)
-    return false;
+    return Presence::missing;
   Call own{.pid = call.pid};
   Lookup op{.loc = loc};
   if (!loc.is_named() && loc.inode->open_fds() > 0) op.xdata.set_int(keys::unlinked_lookup, 1);
   const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
-  if (loc.is_named())
-    return !succeeded(answers).empty() && !without_object(answers).empty() &&
-           heal_name_if_possible(own, op, answers) == Healed::healed;
-  if (!lacks_quorum(op, answers)) return false;
-  restore_missing(call, op.loc.inode, answers);
-  return true;
+  const ChildSet having = succeeded(answers);
+  if (having.empty()) return Presence::missing;
+  if (lacks_quorum(op, answers)) {
+    restore_missing(call, op.loc.inode, answers);
+    return Presence::healed;
+  }
+  if (loc.is_named() && !without_object(answers).empty()) {
+    const Result<Healed> outcome = heal_name_if_possible(own, op, answers);
+    if (outcome == Healed::healed) return Presence::healed;
+    if (outcome == Healed::clean) return Presence::on_quorum;  // another healer had the lock first
+  }
+  return group_.quorum().is_met(having) ? Presence::on_quorum : Presence::missing;
 }
 
 /// Creates the replicas that `answers` lack. A deleted file gets them only while it is open.

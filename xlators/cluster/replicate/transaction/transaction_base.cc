@@ -39,9 +39,13 @@ void TransactionBase::heal_removed_directory(const InodePtr& directory) {
 
 bool TransactionBase::heal_prerequisites(const std::vector<Loc>& prerequisites) {
   if (!replicas_.heal_if_missing) return false;
-  bool was_missing = false;
-  for (const Loc& loc : prerequisites) was_missing |= replicas_.heal_if_missing(call_, loc);
-  return was_missing;
+  bool has_healed = false, is_one_missing = false;
+  for (const Loc& loc : prerequisites) {
+    const Presence presence = replicas_.heal_if_missing(call_, loc);
+    has_healed |= presence == Presence::healed;
+    is_one_missing |= presence == Presence::missing;
+  }
+  return has_healed || !is_one_missing;
 }
 
 Result<Void> TransactionBase::lock(std::vector<Lockee> lockees) {

@@ -45,7 +45,7 @@ class TransactionBase {
   /// Suspends.
   void heal_removed_directory(const InodePtr& directory);
   /// New bricks can be the majority, and lack what the caller has not looked up since they were
-  /// added. Returns whether too few children had something that the change needs. Suspends.
+  /// added. Returns whether the change is worth another attempt. Suspends.
   bool heal_prerequisites(const std::vector<Loc>& prerequisites);
   Result<Void> lock(std::vector<Lockee> lockees);
   /// Marks the objects dirty, and blames the absent children.

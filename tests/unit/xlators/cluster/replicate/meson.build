@@ -8,10 +8,11 @@ test('replicate', executable('replicate_test', 'basic_test.cc', 'chaos_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 900)
 replicate_faults_test = executable('replicate_faults_test', 'disk_error_test.cc', 'split_brain_test.cc',
   '../common/healed_open_files_test.cc', '../common/interrupted_change_test.cc',
-  'heal_times_test.cc', 'thin_arbiter_test.cc',
+  'heal_times_test.cc', 'new_replicas_test.cc', 'thin_arbiter_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep])
-test('replicate-faults', replicate_faults_test, args: ['--gtest_filter=-*.NoFailedRequest*'], timeout: 300)
-test('replicate-faults-long', replicate_faults_test, args: ['--gtest_filter=*.NoFailedRequest*'], suite: 'long', timeout: 900)
+every_request = '*.NoFailedRequest*:NewReplicasTest.*'
+test('replicate-faults', replicate_faults_test, args: ['--gtest_filter=-' + every_request], timeout: 300)
+test('replicate-faults-long', replicate_faults_test, args: ['--gtest_filter=' + every_request], suite: 'long', timeout: 900)
 test('streams', executable('streams_test', 'pipeline_test.cc', 'relay_gauge_test.cc', 'relay_test.cc',
   '../../../../../xlators/cluster/replicate/transaction/relay_gauge.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
