@@ -229,7 +229,10 @@ Result<bool> HeldLock::pre_op(const std::vector<std::string>& names) {
     const ChildSet blamed_before = blamed_;
     const Result<Void> blamed = blame_outsiders();
     if (!has_changes_) absent_ |= blamed_ - blamed_before;
-    if (!blamed) TRY_VOID(check_there(lacking_));
+    if (!blamed) {
+      close();  // or the next attempt would share a lock that has lost its members
+      TRY_VOID(check_there(lacking_));
+    }
     TRY_VOID(blamed);
   }
   TRY_VOID(check_quorum());
