@@ -315,7 +315,7 @@ Result<ChildSet> GoodReplicas::good_for(ChangeType type, const Call& caller,
                                         const InodePtr& inode) {
   Result<ChildSet> good = good_now(type, caller, inode);
   if (!good && good.error() == Errno::stale && heal_if_missing &&
-      heal_if_missing(caller, Loc::of(inode)) != Presence::missing)
+      heal_if_missing(caller, Loc::of(inode)))
     good = good_now(type, caller, inode);
   const bool may_get_one = !good && good.error() == Errno::io && heal_first;
   return may_get_one && heal_first(type, caller, inode) ? good_now(type, caller, inode) : good;

@@ -34,14 +34,6 @@ Witnesses witnesses_of(const ReplicaStates& seen);
 std::optional<Direction> direction_of(const Group& group, const Witnesses& witnesses,
                                       ChangeType type);
 
-/// What GoodReplicas::heal_if_missing() has found. An operation that has missed the object must be
-/// repeated unless it is still `missing`, because another process can have healed it first.
-enum class Presence : std::uint8_t {
-  missing,    ///< Too few children have it, and heal has not changed that.
-  on_quorum,  ///< A quorum has it without this call's help.
-  healed,     ///< This call has healed it.
-};
-
 /// Caches which children have a good replica of an inode, and chooses the child to read from.
 class GoodReplicas {
  public:
@@ -121,8 +113,9 @@ class GoodReplicas {
   /// Heals an object that has no good replica. Returns false if that did not help. Suspends.
   std::function<bool(ChangeType, const Call&, const InodePtr&)> heal_first;
   /// Heals a name, or the names of an object, that too few children have, so that its directory
-  /// decides whether it is gone. The caller holds no lock. Suspends.
-  std::function<Presence(const Call&, const Loc&)> heal_if_missing;
+  /// decides whether it is gone. Returns whether a quorum has it afterwards, whichever process has
+  /// healed it. The caller holds no lock. Suspends.
+  std::function<bool(const Call&, const Loc&)> heal_if_missing;
   /// Called for each child that reports to look() that its heal index is not empty.
   std::function<void(std::size_t)> on_pending_heal = [](std::size_t) {};
   /// Asks the children about the inode. cost  1 round trip. Suspends. errors  the children's

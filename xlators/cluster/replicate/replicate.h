@@ -203,7 +203,7 @@ class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReade
                           const Answers<Lookup>& found);
   void heal_in_background(const InodePtr& inode, Needs needs);
   bool heal_first(ChangeType type, const Call& call, const InodePtr& inode);
-  Presence heal_if_missing(const Call& call, const Loc& loc);
+  bool heal_if_missing(const Call& call, const Loc& loc);
   void restore_missing(const Call& call, const InodePtr& inode, const Answers<Lookup>& answers);
   bool settle_attributes(const Call& call, const InodePtr& inode);
   Result<Void> make_equal(const Call& call, const InodePtr& inode);

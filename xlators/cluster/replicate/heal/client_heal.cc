@@ -34,26 +34,28 @@ void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const Re
 
 /// A quorum can lack an object that nobody has removed: the first of two bricks is a quorum by
 /// itself, and may have lost the object with its power or its disk.
-/// cost  1 round trip, and as Healer::heal_paths(). Suspends.
-Presence Replicate::heal_if_missing(const Call& call, const Loc& loc) {
+/// Heal proceeds from the root down, because a name can be healed only if every reachable brick has
+/// its directory. The result comes from the bricks, not from what that heal reports.
+/// cost  1 round trip; to heal, 1 more and as Healer::heal_paths(). Suspends.
+bool Replicate::heal_if_missing(const Call& call, const Loc& loc) {
   if (!healer_.can_begin() || call.pid == pids::heal_info || call.pid == pids::self_heal)
-    return Presence::missing;
+    return false;
   Call own{.pid = call.pid};
   Lookup op{.loc = loc};
   if (!loc.is_named() && loc.inode->open_fds() > 0) op.xdata.set_int(keys::unlinked_lookup, 1);
+  const auto is_on_quorum = [&](const Answers<Lookup>& answers) {
+    return !succeeded(answers).empty() && group_.quorum().is_met(succeeded(answers));
+  };
   const Answers<Lookup> answers = group_.wind_all(group_.up(), own, op);
-  const ChildSet having = succeeded(answers);
-  if (having.empty()) return Presence::missing;
   if (lacks_quorum(op, answers)) {
     restore_missing(call, op.loc.inode, answers);
-    return Presence::healed;
+  } else if (differ(op, answers)) {
+    if (!loc.parent->is_root()) healer_.heal_paths(call, loc.parent, succeeded(answers).front());
+    (void)heal_name_if_possible(own, op, answers);  // it logs its error
+  } else {
+    return is_on_quorum(answers);
   }
-  if (loc.is_named() && !without_object(answers).empty()) {
-    const Result<Healed> outcome = heal_name_if_possible(own, op, answers);
-    if (outcome == Healed::healed) return Presence::healed;
-    if (outcome == Healed::clean) return Presence::on_quorum;  // another healer had the lock first
-  }
-  return group_.quorum().is_met(having) ? Presence::on_quorum : Presence::missing;
+  return is_on_quorum(group_.wind_all(group_.up(), own, op));
 }
 
 /// Creates the replicas that `answers` lack. A deleted file gets them only while it is open.

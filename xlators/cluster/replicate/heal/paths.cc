@@ -2,6 +2,7 @@
 #include <dirent.h>
 
 #include "core/reached.h"
+#include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
@@ -95,15 +96,26 @@ Result<std::set<Gfid>> Healer::dirty_directories(Call& call, ChildSet children) 
   return directories;
 }
 
+/// Another client can rename a directory on a path before heal gets there. Heal then starts again
+/// with the new paths.
 std::uint32_t Healer::heal_paths(const Call& caller, const InodePtr& object, std::size_t having) {
+  constexpr int attempts_max = 10;
   const InodePtr keep = object;
-  const auto paths = paths_on(caller, object, having);
-  if (!paths) return 0;
+  std::vector<std::string> tried;
   std::uint32_t missed = 0;
-  for (const std::string& path : *paths) {
-    const Result<bool> is_missed = heal_path(caller, having, path, {});
-    if (!is_missed) group_.log().debug("{} is not healed: {}", path, describe(is_missed.error()));
-    missed += is_missed.value_or(false);
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+    const auto paths = paths_on(caller, object, having);
+    if (!paths || *paths == tried) break;
+    tried = *paths;
+    missed = 0;
+    bool is_one_gone = false;
+    for (const std::string& path : tried) {
+      const Result<bool> is_missed = heal_path(caller, having, path, {});
+      if (!is_missed) group_.log().debug("{} is not healed: {}", path, describe(is_missed.error()));
+      missed += is_missed.value_or(false);
+      is_one_gone |= is_gone(is_missed);
+    }
+    if (!is_one_gone) break;
   }
   return missed;
 }

@@ -39,13 +39,10 @@ void TransactionBase::heal_removed_directory(const InodePtr& directory) {
 
 bool TransactionBase::heal_prerequisites(const std::vector<Loc>& prerequisites) {
   if (!replicas_.heal_if_missing) return false;
-  bool has_healed = false, is_one_missing = false;
-  for (const Loc& loc : prerequisites) {
-    const Presence presence = replicas_.heal_if_missing(call_, loc);
-    has_healed |= presence == Presence::healed;
-    is_one_missing |= presence == Presence::missing;
-  }
-  return has_healed || !is_one_missing;
+  // If heal removes the name instead, the next attempt finds that it is absent.
+  return std::ranges::all_of(prerequisites, [&](const Loc& loc) {
+    return replicas_.heal_if_missing(call_, loc) || loc.is_named();
+  });
 }
 
 Result<Void> TransactionBase::lock(std::vector<Lockee> lockees) {
