@@ -14,6 +14,17 @@ ChildSet unverified_among(const ReplicaStates& seen) {
       [&](std::size_t child) { return seen[child]->unverified_since.has_value(); });
 }
 
+/// Whether a rival has a later change, and its checkpoint has covered the last change of `child`.
+/// That rival lacks nothing, so if it is shorter, the file has been truncated. Wrong clocks can only
+/// select another rival, which has all synced changes too unless its brick has been reverted.
+bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
+  const FileTime changed_at = seen[child]->stat.ctime;
+  const ChildSet newer = rivals.where([&](std::size_t rival) {
+    return seen[rival]->stat.ctime > changed_at && *seen[rival]->unverified_since > changed_at.sec;
+  });
+  return !newer.empty();
+}
+
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
   // A sync covers the attributes too, but a replica that misses it is blamed only for the content.
   const Witnesses witnesses = witnesses_of(seen);
@@ -25,8 +36,8 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
     // If heal restores a name, it blames the replicas that lack it. The one with the name must then
     // be unblamed.
     return std::tuple(!unsynced.contains(child), stat.nlink > 0,
-                      type == ChangeType::data ? stat.size : 0, stat.ctime,
-                      *seen[child]->unverified_since);
+                      !is_superseded(seen, rivals, child), type == ChangeType::data ? stat.size : 0,
+                      stat.ctime, *seen[child]->unverified_since);
   };
   std::size_t best = rivals.front();
   for (const std::size_t child : rivals)

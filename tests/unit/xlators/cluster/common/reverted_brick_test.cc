@@ -45,7 +45,8 @@ class RevertedBrickTest : public GroupTest {
   }
   void back_up(std::size_t brick) const { copy_tree(group->path(brick), backup_of(brick)); }
   void restore(std::size_t brick) const { copy_tree(backup_of(brick), group->path(brick)); }
-  void restart(std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
+  void restart(
+      std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
     group->stop(brick);
     meanwhile();
     group->start(brick);
@@ -220,6 +221,30 @@ TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
     run_daemon();
     expect_changes();
   });
+}
+
+/// No daemon raises the counts, so the brick is taken for one that has only lost power. So is a
+/// brick that lost an unsynced truncation with its power, long before the others lost theirs.
+TEST_F(RevertedBrickTest, AnUnnoticedRevertDoesNotUndoATruncation) {
+  for (SimGroup::Plan plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}}) {
+    SCOPED_TRACE(fmt::format("{} {}", plan.bricks, plan.has_arbiter));
+    plan.has_times = true;
+    with(plan, [&] {
+      back_up(0);
+      rewrite("new");
+      this_fiber::sleep_for(2min);
+      for (std::size_t brick = 0; brick < plan.bricks; ++brick) group->cut_power(brick);
+      restore(0);
+      group->start_all();
+      settle();
+      ASSERT_EQ(reverted(), "");
+      EXPECT_EQ(GroupClient(*mounted, 2).content("rewritten"), "new");
+      run_daemon();
+      for (const std::size_t brick : {0U, 1U})
+        EXPECT_EQ(read_file(group->path(brick) + "/rewritten"), "new");
+    });
+  }
 }
 
 TEST_F(RevertedBrickTest, ItsNamesAndAttributesYieldToASingleBrickThatHasLostPower) {
