@@ -119,6 +119,8 @@ class Domain {
   bool has_final_names = false;
   Mutex mutex;
   std::map<std::size_t, Nanos> left_at;  ///< When each client was here last.
+  /// The files that each worker has left open here.
+  std::map<std::string, std::set<Gfid>> left_open;
 
  private:
   struct Record {

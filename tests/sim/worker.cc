@@ -94,6 +94,8 @@ void Worker::burst(Domain& domain, RandomStream random) {
     if (shape.has_delegations() && cluster_.is_calm && !shape.grows && draw(2) == 0)
       compare_with_bricks();
   });
+  domain.left_open[user_].clear();
+  for (const Opened& file : opened_) domain.left_open[user_].insert(file.gfid);
   kept_[domain.name] = std::exchange(opened_, {});
   domain.drop_nameless();
   domain.left_at[client_] = cluster_.lane().now();

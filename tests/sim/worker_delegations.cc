@@ -60,6 +60,10 @@ void Worker::compare_with_bricks() {
   for (const auto& [path, gfid] : domain_->states().begin()->names) {
     const auto place = session_->find(path);
     if (!place || !place->stat) continue;
+    // Shard stores the mtime of a file that is still open a second after a write, which can be
+    // between the two lookups.
+    const auto has_it = [&](const auto& open) { return open.second.contains(place->stat->gfid); };
+    if (cluster_.shape().is_sharded && std::ranges::any_of(domain_->left_open, has_it)) continue;
     Lookup uncached{.loc = place->loc};
     uncached.xdata.set_int(DictKey("sim.uncached"), 1);
     const auto real = session_->send(uncached);
