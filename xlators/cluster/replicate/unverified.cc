@@ -15,8 +15,8 @@ ChildSet unverified_among(const ReplicaStates& seen) {
 }
 
 /// Whether a rival has a later change, and its checkpoint has covered the last change of `child`.
-/// That rival lacks nothing, so if it is shorter, the file has been truncated. Wrong clocks can only
-/// select another rival, which has all synced changes too unless its brick has been reverted.
+/// That rival lacks nothing, so if it is shorter, the file has been truncated. A brick whose clock
+/// is suspect reports no checkpoint.
 bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
   const FileTime changed_at = seen[child]->stat.ctime;
   const ChildSet newer = rivals.where([&](std::size_t rival) {

@@ -11,6 +11,7 @@
 #include "peer_counts.h"
 #include "protocol/brick/own_damage.h"
 #include "protocol/keys.h"
+#include "protocol/recovery/trusted_checkpoint.h"
 #include "recovery.h"
 #include "watchlist.h"
 #include "xlators/features/index/deferred_entries.h"
@@ -155,6 +156,7 @@ class Index final : public Xlator {
   /// Sends the fop down by `send`, and adds recovery_keys::unverified_since where it is asked for.
   template <class F, class Send>
   Result<typename F::Reply> with_recovery_state(F& op, Send send) {
+    const bool needs_trust = trusted_checkpoint::is_requested(op.xdata);
     const bool is_asked = op.xdata.erase(recovery_keys::unverified_since);
     // The state is read before the fop too: the fop may miss the blame that replaces this state.
     std::optional<std::int64_t> since = recovery_.unverified_since();
@@ -164,7 +166,8 @@ class Index final : public Xlator {
       reply->xdata.set_int(disperse_keys::checkpointed_at, recovery_.stored_checkpoint_s());
     if (!is_asked || !since) return reply;
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
-    xdata.set_int(recovery_keys::unverified_since, *since);
+    xdata.set_int(recovery_keys::unverified_since,
+                  needs_trust ? recovery_.as_trusted_checkpoint(*since) : *since);
     xdata.set_int(recovery_keys::token, recovery_.token());
     return reply;
   }

@@ -291,6 +291,10 @@ void Recovery::notice_clock_jump(Nursery& nursery) {
   });
 }
 
+std::int64_t Recovery::as_trusted_checkpoint(std::int64_t since_s) const {
+  return record_.is_clock_suspect && since_s != peer_counts::reverted_checkpoint_s ? 0 : since_s;
+}
+
 void Recovery::suspect_clock(std::string_view reason) {
   clock_suspected_at_ = lane_.now();
   if (std::exchange(record_.is_clock_suspect, true)) return;

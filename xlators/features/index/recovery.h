@@ -54,6 +54,8 @@ class Recovery {
   std::optional<std::int64_t> unverified_since() const {
     return record_.is_unverified ? std::optional(record_.checkpoint_s) : std::nullopt;
   }
+  /// Converts a result of unverified_since() for trusted_checkpoint::request().
+  std::int64_t as_trusted_checkpoint(std::int64_t since_s) const;
   /// The checkpoint that a recovery would find, or 0 if an earlier process may have left changes
   /// that no checkpoint has covered.
   std::int64_t stored_checkpoint_s() const { return has_synced_ ? stored_checkpoint_s_ : 0; }

@@ -247,6 +247,26 @@ TEST_F(RevertedBrickTest, AnUnnoticedRevertDoesNotUndoATruncation) {
   }
 }
 
+/// Without stamps from the clients, a brick whose clock is ahead has the later ctime too.
+TEST_F(RevertedBrickTest, AClockThatIsAheadDoesNotMakeALostAppendATruncation) {
+  with({}, [&] {
+    for (std::size_t brick = 0; brick < 3; ++brick) group->cut_power(brick);
+    const std::string file = group->path(0) + "/rewritten", path = index_file(0, "recovery");
+    fs::resize_file(file, 3);
+    struct stat shortened {};
+    ASSERT_EQ(::stat(file.c_str(), &shortened), 0);
+    const BrickXattrs xattrs = BrickXattrs::of_served_brick();
+    RecoveryRecord record = read_recovery_record(xattrs, AT_FDCWD, path.c_str()).value();
+    record.checkpoint_s = shortened.st_ctim.tv_sec + 3600;
+    ASSERT_EQ(write_recovery_record(xattrs, AT_FDCWD, path.c_str(), record, SyncPolicy::contents),
+              Errno::ok);
+    group->start_all();
+    settle();
+    run_daemon();
+    EXPECT_EQ(read_file(file), "the old text");
+  });
+}
+
 TEST_F(RevertedBrickTest, ItsNamesAndAttributesYieldToASingleBrickThatHasLostPower) {
   for (const SimGroup::Plan& plan : std::vector<SimGroup::Plan>{{}, {.redundancy = 1}})
     with(plan, [&] {
