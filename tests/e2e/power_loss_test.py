@@ -391,6 +391,36 @@ def test_a_killed_or_cleanly_stopped_brick_stays_verified(box):
         assert "unverified 0" in (brick / ".glusterfs/indices/recovery").read_text()
 
 
+def the_others_lose_power_after_a_checkpoint(box, form, file_system, options):
+    """The first brick has lost a rewrite, so its replicas are the longest."""
+    volume, mount = start(box, form, file_system, options)
+    names = ("untouched", "renamed", "linked")
+    for name in names:
+        write(mount / name, content("old", 30000), sync=os.fsync)
+    time.sleep(2)
+    volume.sync()
+    for name in names:
+        write(mount / name, content("new", 500), flags=os.O_TRUNC)
+    time.sleep(1.5)  # until the client has ended its transactions
+    volume.lose_power(0)
+    stopped_at = time.time()
+    records = [brick / ".glusterfs/indices/recovery" for brick in volume.bricks[1:]]
+    wait_for("a checkpoint of the other bricks",
+             lambda: all(int(record.read_text().split()[3]) > stopped_at + 1 for record in records), timeout_s=130)
+    volume.lose_power(1, 2)
+    mount.abandon()
+    volume.restore_power(0, 1)  # heal cannot compare the replicas without the third brick
+    assert (volume.brick / "renamed").stat().st_size == 30000, "the first brick has lost nothing"
+    mount = volume.node.mount(volume.node, volume.name)
+    os.rename(mount / "renamed", mount / "new name")
+    os.link(mount / "linked", mount / "link")
+    volume.restore_power(2)
+    volume.wait_until_healed()
+    for brick in volume.bricks:
+        for name in ("untouched", "new name", "link"):
+            assert (brick / name).read_bytes() == content("new", 500), f"{brick / name} is the old file"
+
+
 def add_test(scenario, form, file_system, is_sharded, has_user_xattrs=False, **more):
     @timeout(240)
     def test(box):
@@ -419,6 +449,7 @@ def add_tests():
             add_test(the_index_finds_the_lost_changes, form, file_system, (row + column) % 2 == 1)
     for form in ("replica3", "arbiter", "disperse"):
         add_test(two_bricks_lose_power_in_turn, form, "xfs", False)
+    add_test(the_others_lose_power_after_a_checkpoint, "replica3", "xfs", False)
     for file_system in ("xfs", "btrfs"):
         add_test(the_source_of_a_heal_loses_power, "arbiter", file_system, False)
     for form, file_system in (("replica3", "xfs"), ("disperse", "ext4")):

@@ -14,15 +14,20 @@ ChildSet unverified_among(const ReplicaStates& seen) {
       [&](std::size_t child) { return seen[child]->unverified_since.has_value(); });
 }
 
-/// Whether a rival has a later change, and its checkpoint has covered the last change of `child`.
-/// That rival lacks nothing, so if it is shorter, the file has been truncated. A brick whose clock
-/// is suspect reports no checkpoint.
+/// Whether a rival has other content, and a later checkpoint that has covered the last write to
+/// both replicas. That rival has lost nothing, so if it is shorter, the file has been truncated.
+/// The evidence is the mtime, because a change of names alters the ctime before any blame is stored.
+/// A brick whose clock is suspect reports the checkpoint 0.
 bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
-  const FileTime changed_at = seen[child]->stat.ctime;
-  const ChildSet newer = rivals.where([&](std::size_t rival) {
-    return seen[rival]->stat.ctime > changed_at && *seen[rival]->unverified_since > changed_at.sec;
+  const Iatt& own = seen[child]->stat;
+  const std::int64_t own_checkpoint_s = *seen[child]->unverified_since;
+  const ChildSet intact = rivals.where([&](std::size_t rival) {
+    const Iatt& other = seen[rival]->stat;
+    const std::int64_t checkpoint_s = *seen[rival]->unverified_since;
+    return other.mtime != own.mtime && other.ctime >= own.ctime &&
+           checkpoint_s > own_checkpoint_s && checkpoint_s >= std::max(own.mtime, other.mtime).sec;
   });
-  return !newer.empty();
+  return own_checkpoint_s != 0 && !intact.empty();
 }
 
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
@@ -36,8 +41,9 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
     // If heal restores a name, it blames the replicas that lack it. The one with the name must then
     // be unblamed.
     return std::tuple(!unsynced.contains(child), stat.nlink > 0,
-                      !is_superseded(seen, rivals, child), type == ChangeType::data ? stat.size : 0,
-                      stat.ctime, *seen[child]->unverified_since);
+                      type != ChangeType::data || !is_superseded(seen, rivals, child),
+                      type == ChangeType::data ? stat.size : 0, stat.ctime,
+                      *seen[child]->unverified_since);
   };
   std::size_t best = rivals.front();
   for (const std::size_t child : rivals)

@@ -239,10 +239,14 @@ TEST_F(RevertedBrickTest, AnUnnoticedRevertDoesNotUndoATruncation) {
       group->start_all();
       settle();
       ASSERT_EQ(reverted(), "");
-      EXPECT_EQ(GroupClient(*mounted, 2).content("rewritten"), "new");
+      // The rename gives all replicas the same ctime.
+      GroupClient client(*mounted, 2);
+      ASSERT_TRUE(client.send(Rename{.from = Loc::of(client.root(), "rewritten"),
+                                     .to = Loc::of(client.root(), "moved")}));
+      EXPECT_EQ(client.content("moved"), "new");
       run_daemon();
       for (const std::size_t brick : {0U, 1U})
-        EXPECT_EQ(read_file(group->path(brick) + "/rewritten"), "new");
+        EXPECT_EQ(read_file(group->path(brick) + "/moved"), "new");
     });
   }
 }
