@@ -16,7 +16,7 @@ ChildSet unverified_among(const ReplicaStates& seen) {
 
 /// Whether a rival has other content, and a later checkpoint that has covered the last write to
 /// both replicas. That rival has lost nothing, so if it is shorter, the file has been truncated.
-/// The evidence is the mtime, because a change of names alters the ctime before any blame is stored.
+/// The evidence is the mtime, because a rename alters the ctime before any blame is stored.
 /// A brick whose clock is suspect reports the checkpoint 0.
 bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
   const Iatt& own = seen[child]->stat;

@@ -45,8 +45,7 @@ class RevertedBrickTest : public GroupTest {
   }
   void back_up(std::size_t brick) const { copy_tree(group->path(brick), backup_of(brick)); }
   void restore(std::size_t brick) const { copy_tree(backup_of(brick), group->path(brick)); }
-  void restart(
-      std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
+  void restart(std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
     group->stop(brick);
     meanwhile();
     group->start(brick);
@@ -257,7 +256,7 @@ TEST_F(RevertedBrickTest, AClockThatIsAheadDoesNotMakeALostAppendATruncation) {
     for (std::size_t brick = 0; brick < 3; ++brick) group->cut_power(brick);
     const std::string file = group->path(0) + "/rewritten", path = index_file(0, "recovery");
     fs::resize_file(file, 3);
-    struct stat shortened {};
+    struct stat shortened{};
     ASSERT_EQ(::stat(file.c_str(), &shortened), 0);
     const BrickXattrs xattrs = BrickXattrs::of_served_brick();
     RecoveryRecord record = read_recovery_record(xattrs, AT_FDCWD, path.c_str()).value();
