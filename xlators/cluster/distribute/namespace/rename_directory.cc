@@ -9,6 +9,9 @@
 // is renamed, and lose it after the last. If a copy cannot be renamed, for example because a client
 // has put something into the directory that it would replace, the renamed copies are renamed back.
 // After a lost connection or the client's death, the record decides (rename_recovery.cc).
+//
+// A directory to be replaced keeps its copy on the hashed subvolume of the old name longest. That
+// copy has the record too, or a lookup could show it although the rename will be completed.
 #include <fmt/format.h>
 
 #include <array>
@@ -63,7 +66,10 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
                                               .to = RenameRecord::Name::of(new_name),
                                               .subvolume = child_name(lock.hashed[1])});
   std::vector<Child> moved;
-  const Result<Void> stored = recovery_.store(lock.call, record, inode, all_, {});
+  const Child old_home = lock.hashed[0];
+  const bool marks_victim = victim && old_home != lock.hashed[1];
+  Result<Void> stored = recovery_.store(lock.call, record, inode, all_, {});
+  if (stored && marks_victim) stored = recovery_.store_on_victim(lock.call, record, old_home);
   Result<Rename::Reply> reply =
       stored ? rename_copies(op, lock, *source, victim, moved) : std::unexpected(stored.error());
   // With a victim, the resolution also completes a rename that lacks its last step.
@@ -73,6 +79,7 @@ Result<Rename::Reply> RenameFops::rename_directory(Call& call, const Rename& op,
   const bool is_settled =
       reply || recovery_.rename_back(lock.call, record, moved, moved, victim, victim_xattrs);
   if (is_settled && sync_renamed_copies(lock.call, new_name, moved) &&
+      (reply || !marks_victim || recovery_.erase_on_victim(lock.call, record, old_home, false)) &&
       recovery_.erase(lock.call, record, inode, all_))
     attempt.unfinished.reset();
   if (!is_settled && victim)

@@ -11,7 +11,7 @@ namespace ashlar::distribute {
 
 /// The value of the rename xattr. It stays on the file, or on each copy of the directory, until the
 /// subvolumes agree that the rename has happened or that it has not. A file that is to be replaced
-/// has it too, if it is on another subvolume.
+/// has it too, if it is on another subvolume, and so has the last copy of such a directory.
 struct RenameRecord {
   struct Name {
     Gfid parent;

@@ -51,7 +51,7 @@ struct RenameRecovery::Found {
   std::vector<Child> holders;  ///< The subvolumes that have the record.
   InodePtr inode;
   std::optional<Child> home;  ///< The subvolume of a renamed file, with or without the record.
-  /// The subvolume on which the file to be replaced has the record or the flag of this rename.
+  /// The subvolume on which the object to be replaced has the record or the flag of this rename.
   std::optional<Child> victim_at;
   bool is_victim_flagged = false;
 };
@@ -96,6 +96,11 @@ Result<Void> RenameRecovery::store(const Call& call, RenameRecord& record, const
     return erased;
   record.is_stored = false;
   return Void{};
+}
+
+Result<Void> RenameRecovery::store_on_victim(const Call& call, RenameRecord record, Child child) {
+  if (!record.is_stored) return Void{};
+  return store(call, record, inodes().intern(record.victim, S_IFDIR), {child}, {});
 }
 
 Result<Void> RenameRecovery::erase(const Call& caller, const RenameRecord& record,
@@ -171,8 +176,9 @@ Result<RenameRecovery::Found> RenameRecovery::find_holders(Call& call, const Ren
         found.holders.push_back(child);
         found.inode = inodes().intern(answer->stat);
       }
-      if (!answer || answer->stat.is_dir() || is_linkto(answer)) continue;
-      if (answer->stat.gfid == record.gfid && (!found.home || carries(answer, record)))
+      if (!answer || is_linkto(answer)) continue;
+      if (answer->stat.gfid == record.gfid && !answer->stat.is_dir() &&
+          (!found.home || carries(answer, record)))
         found.home = child;
       if (answer->stat.gfid != record.victim) continue;
       const bool is_flagged = migration_state(*answer).replaced_by == record.gfid;
@@ -274,6 +280,7 @@ Result<bool> RenameRecovery::resolve_directory(Call& call, const RenameRecord& r
     }
     TRY_VOID(rename_back(call, record, moved, lacking, victim, xattrs));
   }
+  TRY_VOID(release_victim(call, record, found));
   TRY_VOID(erase(call, record, found.inode, found.holders));
   return is_committed;
 }

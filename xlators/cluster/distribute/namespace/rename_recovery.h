@@ -32,7 +32,9 @@ class RenameRecovery : NameComponent {
   /// As `store` for one file, but a refusal is an error.
   Result<Void> store_on(const Call& caller, const RenameRecord& record, const InodePtr& inode,
                         Child child, Dict flag);
-  /// Removes the record and its flag from the file to be replaced. Suspends; cost 1 round trip
+  /// As `store` for one copy of the directory to be replaced, if the renamed one has the record.
+  Result<Void> store_on_victim(const Call& call, RenameRecord record, Child child);
+  /// Removes the record and its flag from the object to be replaced. Suspends; cost 1 round trip
   Result<Void> erase_on_victim(const Call& caller, RenameRecord record, Child child, bool has_flag);
   /// Renames the linkto file of the old name on `hashed`, so that the new name is never missing
   /// there. Suspends; cost 1 round trip

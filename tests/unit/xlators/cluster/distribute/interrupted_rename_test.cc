@@ -277,6 +277,33 @@ TEST_F(InterruptedRename, TheOldNameOfADirectoryThatMayYetReplaceAnotherCannotBe
   });
 }
 
+/// With two subvolumes, the one that is up may have no copy of the renamed directory under the name.
+TEST_F(InterruptedRename, AReplacedDirectoryIsNotShownWhileTheRenameMayYetBeCompleted) {
+  with(2, [&] {
+    std::size_t shown = 0, refused = 0;
+    for (const std::size_t down : {0, 1})
+      for (int changes = 0;; ++changes) {
+        SCOPED_TRACE(testing::Message() << "brick " << down << ", after " << changes << " changes");
+        PathClient user = client();
+        const std::string from = new_name(0), to = new_name(1);
+        ASSERT_TRUE(user.mkdir(from) && user.mkdir(to));
+        if (!rename_and_die(from, to, changes)) break;
+        bricks[down]->stop();
+        this_fiber::sleep_for(1s);
+        const Result<Iatt> during = user.stat(to);
+        bricks[down]->start();
+        this_fiber::sleep_for(20s);
+        const Result<Iatt> after = user.stat(to);
+        ASSERT_TRUE(after);
+        EXPECT_TRUE(during ? during->gfid == after->gfid : during.error() == Errno::notconn);
+        EXPECT_EQ(records_under(to), 0U);
+        ++(during ? shown : refused);
+      }
+    EXPECT_GT(shown, 0U);
+    EXPECT_GT(refused, 0U);
+  });
+}
+
 TEST_F(InterruptedRename, AMkdirOfTheNewNameTakesNothingFromTheRenamedObject) {
   with(3, [&] {
     PathClient user = client();
