@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import os
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 from e2e.atomic_renames_test import Client, ports_of
@@ -34,31 +35,40 @@ class Folder:
         return name
 
 
+def new_volume(box, bricks):
+    """Returns a distributed volume, and a mount of the previous release."""
+    only_from_0_3()
+    node = box.node()
+    volume = PoolVolume.across([node] * bricks)
+    for option in OPTIONS:
+        volume.set(*option)
+    return volume, box.node(previous_release(), glusterd=False).mount(node, volume.name)
+
+
+def rename_and_die(thread, client, source, target, withheld_from):
+    link = client.links[withheld_from]
+    link.share_withheld = 1
+    call = thread.submit(os.rename, source, target)
+    wait_for("the request", lambda: link.withheld)
+    client.restart()
+    client.withhold(0)
+    assert call.exception()
+
+
 def interrupted_renames(box, cases):
     """Yields the volume, the older mount, and the paths of a file on brick 0 whose new name hashes to brick 1.
 
     A case has the brick of the replaced file, and the brick that does not get its RENAME request.
     """
-    only_from_0_3()
-    node = box.node()
-    volume = PoolVolume.across([node] * 3)
-    for option in OPTIONS:
-        volume.set(*option)
-    old = box.node(previous_release(), glusterd=False).mount(node, volume.name)
+    volume, old = new_volume(box, 3)
     with ThreadPoolExecutor(1) as thread, contextlib.closing(Client(volume, ports_of(volume), 0)) as new:
         for number, (replaced_on, withheld_from) in enumerate(cases):
             folder = Folder(volume, new.mount, f"case{number}")
             source = folder.make_file(0, 0, "new")
             target = folder.free_name(1) if replaced_on is None else folder.make_file(1, replaced_on, "old")
-            link = new.links[withheld_from]
-            link.share_withheld = 1
             if withheld_from == 1 and replaced_on == 2:
                 new.links[2].withheld_call, new.links[2].share_withheld = UNLINK, 1
-            call = thread.submit(os.rename, folder.path / source, folder.path / target)
-            wait_for("the request", lambda: link.withheld)
-            new.restart()
-            new.withhold(0)
-            assert call.exception()
+            rename_and_die(thread, new, folder.path / source, folder.path / target, withheld_from)
             yield volume, old, f"{folder.name}/{source}", f"{folder.name}/{target}"
 
 
@@ -86,3 +96,21 @@ def test_the_check_recovers_a_file_that_was_to_replace_one_on_a_third_subvolume(
         assert found == ["old", None], found
         volume.node.gluster("volume", "check", volume.name, "repair", "min-age", "0")
         wait_for("the renamed file", lambda: [one.read_text() for one in (old / "lost+found").glob("*")] == ["new"])
+
+
+@timeout(180)
+def test_a_directory_that_replaces_another_has_one_of_its_names(box):
+    volume, old = new_volume(box, 2)
+    with ThreadPoolExecutor(1) as thread, contextlib.closing(Client(volume, ports_of(volume), 0)) as new:
+        for withheld_from, expected in (0, [None, "new"]), (1, ["new", None]):
+            folder = Folder(volume, new.mount, f"case{withheld_from}")
+            source, target = (f"{folder.name}/{folder.free_name(hashed)}" for hashed in (0, 1))
+            for path in source, target:
+                (new.mount / path).mkdir()
+            (new.mount / source / "file").write_text("new")
+            rename_and_die(thread, new, new.mount / source, new.mount / target, withheld_from)
+            assert contents(old, f"{source}/file", f"{target}/file") == expected
+            assert old / target in (old / folder.name).iterdir()
+            (old / target / "other").write_text("other")
+            assert contents(new.mount, f"{target}/other") == ["other"]
+            shutil.rmtree(old / folder.name)
