@@ -277,7 +277,7 @@ TEST_F(InterruptedRename, TheOldNameOfADirectoryThatMayYetReplaceAnotherCannotBe
   });
 }
 
-/// With two subvolumes, the one that is up may have no copy of the renamed directory under the name.
+/// With two subvolumes, the one that is up may have only the replaced directory under the name.
 TEST_F(InterruptedRename, AReplacedDirectoryIsNotShownWhileTheRenameMayYetBeCompleted) {
   with(2, [&] {
     std::size_t shown = 0, refused = 0;
