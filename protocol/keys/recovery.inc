@@ -6,6 +6,7 @@
 /// unverified. An unverified brick sets the key in the xdata of its reply, and of an error, to the
 /// time of its last checkpoint in seconds since 1970. Changes after that time may be missing or
 /// partly present on it, whatever their xattrs say. Other bricks leave the key out.
+/// The value 2 has a further meaning; see protocol/recovery/trusted_checkpoint.h.
 ASHLAR_KEY(recovery_keys, unverified_since, "ashlar.unverified-since", number, both, read_only)
 
 /// GETXATTR of `unverified_since` on the brick's root fails with nodata on a verified brick. An
