@@ -89,7 +89,8 @@ class SeaweedFs(Peer):
 
     def _start(self) -> None:
         address = self._node.address
-        own, master = f"-ip={address}", f"-master={address}:9333"
+        # Without the gRPC port, the master redirects the filer to itself endlessly, which takes a whole core.
+        own, master = f"-ip={address}", f"-master={address}:9333.19333"
         for folder in ("master", "filer", "volume1", "volume2", "volume3"):
             (self._data / folder).mkdir()
         self._serve("master", own, "-telemetry=false", "-mdir=master", "-peers=none", "-defaultReplication=002",
