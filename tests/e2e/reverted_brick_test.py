@@ -216,3 +216,38 @@ def test_a_client_that_may_only_read_avoids_a_reverted_brick(box: Sandbox) -> No
     assert_same(model, mount_with(box.node(glusterd=False), volume, credential).path)
     assert alarms(volume) == 0, "the reader must have been the first to notice"
     os.kill(daemon, signal.SIGCONT)
+
+
+@timeout(300)
+def test_replicas_can_be_copies_of_one_disk(box: Sandbox) -> None:
+    """Each copy also has the IDs and the records of its original."""
+    for form, copies in ("replica3", (1, 2)), ("replica3", (2,)), ("replica2", (1,)):
+        volume, model = DiskVolume.on_disks(box.node(), form, "ext4"), box.local(f"model-{form}-{len(copies)}")
+        mount = volume.node.mount(volume.node, volume.name)
+        for top in (model, mount.path):
+            fill(top)
+        mount.unmount()
+        volume.stop()
+        for disk in volume.disks:
+            disk.unmount()
+        for index in copies:
+            run(["cp", "--sparse=always", volume.disks[0].image, volume.disks[index].image])
+        for disk in volume.disks:
+            disk.mount()
+        volume.start()
+        volume.set("cluster.self-heal-daemon", "off")
+        mount = volume.node.mount(volume.node, volume.name)
+        for top in (model, mount.path):
+            change(top)
+        assert_new_mount_has(model, volume)
+        for brick in volume.bricks:
+            assert_same(model / "created", brick / "created")
+            assert not (brick / "removed").exists()
+        volume.set("cluster.self-heal-daemon", "on")
+        volume.wait_until_healed()
+        volume.kill_brick(signal.SIGTERM, copies[-1])
+        for top in (model, mount.path):
+            (top / "created/file").rename(top / "created/renamed")
+        volume.start("force")
+        volume.wait_until_healed()
+        assert_same(model / "created", volume.bricks[copies[-1]] / "created")

@@ -109,8 +109,11 @@ void RecordTable::end_session(Client& client) {
   changed.notify_all();
 }
 
+/// The log's ID alone does not identify the session, because a brick can be a copy of another one.
 ClientPtr RecordTable::owner_of(const Change& change) const {
-  const auto session = std::ranges::find(change.sessions, file_.id(), &Session::log);
+  const auto session = std::ranges::find_if(change.sessions, [&](const Session& one) {
+    return one.log == file_.id() && peers_.contains(one.number);
+  });
   const auto peer = session == change.sessions.end() ? peers_.end() : peers_.find(session->number);
   const bool is_at_work = peer != peers_.end() && change.sequence >= peer->second.ended_below;
   return is_at_work ? peer->second.client : ClientPtr();
@@ -131,8 +134,9 @@ bool RecordTable::is_in_progress(const Record& record) const {
 bool RecordTable::may_decide(const ClientPtr& client, const Change& change) const {
   const ClientLink* link = ClientLink::of(client);
   if (link == nullptr || !link->is_read_only) return true;
-  const auto session = std::ranges::find(change.sessions, file_.id(), &Session::log);
-  return session != change.sessions.end() && session->number == number_of(client.get());
+  return std::ranges::any_of(change.sessions, [&](const Session& one) {
+    return one.log == file_.id() && one.number == number_of(client.get());
+  });
 }
 
 std::vector<Change> RecordTable::without_owner() const {
