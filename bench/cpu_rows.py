@@ -30,6 +30,9 @@ class _Contender:
     def __init__(self, box: Any, options: Namespace, name: str, has_tls: bool) -> None:
         kind, settings = contenders.parse_name(name)
         product = contenders.managed_products(box, options)[kind]
+        self._name = name
+        # GlusterFS can show another mount's file with its earlier size for a second.
+        self.pause_s = 0 if options.size == "smoke" and kind != "gluster" else _AFTERMATH_S
         words, bricks = contenders.FORMS[options.volume]
         server = box.node(product)
         client = contenders.client_node(box, product, options.round_trip_us) or server
@@ -63,7 +66,7 @@ class _Contender:
             worker.start()
         for worker in workers:
             worker.join(LIMIT_S)
-        assert all(worker.exitcode == 0 for worker in workers), f"a worker of {step.name} has failed"
+        assert all(worker.exitcode == 0 for worker in workers), f"a worker of {step.name} has failed on {self._name}"
 
     def rpcs(self) -> int:
         """Reading this costs the clients some CPU time."""
@@ -85,8 +88,7 @@ class _Contender:
 def measure(box: Any, options: Namespace) -> Iterator[CpuSample]:
     """Everything runs on one processor, so that the time of a process that polls for work stays small."""
     os.sched_setaffinity(0, [max(os.sched_getaffinity(0))])
-    is_smoke = options.size == "smoke"
-    workloads = make_steps(is_smoke)
+    workloads = make_steps(is_smoke=options.size == "smoke")
     steps = [step for name in options.rows.split(",") if name for step in workloads[name]]
     steps = steps or [step for workload in workloads.values() for step in workload]
     for has_tls in (False, True):
@@ -95,7 +97,7 @@ def measure(box: Any, options: Namespace) -> Iterator[CpuSample]:
             for step in steps:
                 rpcs, before = rival.rpcs(), rival.counters()
                 rival.run(step)
-                time.sleep(0 if is_smoke else _AFTERMATH_S)
+                time.sleep(rival.pause_s)
                 totals = [*(now - then for now, then in zip(rival.counters(), before)), rival.rpcs() - rpcs]
                 if step.operations > 0:
                     figures = [total / step.operations for total in totals]
