@@ -1,5 +1,5 @@
 project('ashlar', 'cpp',
-  version: '0.5.0',
+  version: '0.6.0',
   license: 'MIT',
   meson_version: '>=0.63.0',
   default_options: [
@@ -8,20 +8,20 @@ project('ashlar', 'cpp',
   ])
 
 cpp = meson.get_compiler('cpp')
+compiler_version_min = {'gcc': '16', 'clang': '22'}.get(cpp.get_id(), '')
+library_release = cpp.get_define('_GLIBCXX_RELEASE', prefix: '#include <cstddef>')
+if compiler_version_min == '' or cpp.version().version_compare('<' + compiler_version_min) or library_release.version_compare('<16')
+  error('Ashlar needs GCC 16, or clang 22 with the C++ library of GCC 16, but the compiler is', cpp.get_id(), cpp.version() + '.',
+    'Install GCC 16 as docs/guide/installing.md describes, and set up a new build directory.')
+endif
+
 project_args = [
   '-std=c++23', '-D_FILE_OFFSET_BITS=64', '-D_GNU_SOURCE',
-  cpp.get_supported_arguments(
-    '-Wconversion', '-Wno-sign-conversion', '-Wshadow', '-Woverloaded-virtual',
-    '-Wno-missing-field-initializers', '-fno-plt',
-    # GCC 12 sees these in inlined code of the standard library and of fmt, where they are not.
-    '-Wno-stringop-overflow', '-Wno-stringop-overread', '-Wno-restrict', '-Wno-maybe-uninitialized',
-    '-Wno-array-bounds',
-    # Sources that are compiled together may use types of their own in types of their own.
-    '-Wno-subobject-linkage'),
+  '-Wconversion', '-Wno-sign-conversion', '-Wshadow', '-Woverloaded-virtual', '-Wno-missing-field-initializers', '-fno-plt',
 ]
 if cpp.get_id() == 'gcc'
-  # GCC's defaults from -O2 on. Without them, GCC 14 rejects the precompiled header for code at -O1.
-  project_args += cpp.get_supported_arguments('-munroll-only-small-loops', '-mvzeroupper')
+  # Sources that are compiled together may use types of their own in types of their own.
+  project_args += '-Wno-subobject-linkage'
   # The compiler collects its garbage less often. This saves time, and does not change the object files.
   project_args += '--param=ggc-min-heapsize=2097152'
   if get_option('optimization') == '1'
@@ -62,12 +62,6 @@ if get_option('optimization') in ['2', '3'] and (not get_option('tests') or get_
   endif
   add_project_arguments(hardening, language: 'cpp')
   add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'cpp')
-endif
-if cpp.get_id() == 'clang'
-  # libstdc++ 12 shows std::expected only to compilers that announce concepts of C++20's final text.
-  # Its stable_sort uses what the standard has deprecated, which only clang reports from here.
-  add_project_arguments('-D__cpp_concepts=202002L', '-Wno-builtin-macro-redefined',
-    '-Wno-deprecated-declarations', language: 'cpp')
 endif
 
 if get_option('fuzz')

@@ -93,7 +93,7 @@ Result<Void> SendQueue::transfer() {
   if (!io) return fail(Errno::proto, "rpc", "the peer changed to a local link in mid-stream");
   std::vector<Message*> messages;
   pieces_.clear();
-  for (std::size_t bytes = 0; Message & message : queue_) {
+  for (std::size_t bytes = 0; Message& message : queue_) {
     if (pieces_.size() >= pieces_max || bytes >= first_sent_ + transfer_bytes_max) break;
     bytes += size_of(message);
     append_pieces(pieces_, message);

@@ -121,7 +121,7 @@ def check_format_and_scripts(files: list[str], new: set[str]) -> list[bool]:
     python = [path for path in all_python if path in new]
     typed = [path for path in python if not path.startswith("tests/")]
     shell = [path for path in files if path in new and is_script(path, ".sh", "(ba)?sh")]
-    clang_format = Linter(["clang-format-19", "--dry-run", "--Werror"], named("clang-format", ".clang-format-ignore"))
+    clang_format = Linter(["clang-format-22", "--dry-run", "--Werror"], named("clang-format", ".clang-format-ignore"))
     flake8 = Linter(["flake8", "--config=.flake8"], [".flake8"])
     mypy = Linter(["mypy", "--strict", "--cache-dir=/dev/null"], ["mypy.ini", *all_python])
     shellcheck = Linter(["shellcheck"], named("shellcheckrc"))
@@ -210,12 +210,6 @@ def parses_with_gcc(command: list[str]) -> bool:
     return gcc.run([], [gcc.stamp_for(inputs)], "build")
 
 
-def gcc_compilers() -> list[str]:
-    """Returns the default GCC, and also Debian's if its version differs, because that one builds the packages."""
-    names = ("g++", f"{os.uname().machine}-linux-gnu-g++")
-    return list({output_of(name, "-dumpfullversion"): name for name in names}.values())
-
-
 def check_with_gcc(base: str) -> bool:
     """Parses the changed sources with GCC and the flags of their units. A header stands for the source of its name."""
     listed = Path("build/compile_commands.json")
@@ -230,12 +224,12 @@ def check_with_gcc(base: str) -> bool:
         # The paths are absolute, or else tools/build has made them relative to the checkout.
         names = re.findall(r"#include\s*<(.+)>", unit.read_text()) if "-unity" in unit.name else [str(unit)]
         sources = [os.path.relpath(name, "build") for name in names if os.path.relpath(name) in changed]
-        flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std=")) and "__cpp_" not in word]
+        flags = [word for word in words if word.startswith(("-I", "-isystem", "-D", "-std="))]
         if sources:
             commands.append([*flags, *GCC_WARNINGS, "-fsyntax-only", "-xc++", "-c", os.devnull,
                              *(word for source in sources for word in ("-include", source))])
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        outcomes = list(pool.map(parses_with_gcc, [[gcc, *words] for gcc in gcc_compilers() for words in commands]))
+        outcomes = list(pool.map(parses_with_gcc, [["g++", *words] for words in commands]))
     return not commands or report(f"GCC on {len(commands)} changed units", all(outcomes))
 
 

@@ -392,7 +392,7 @@ Result<std::vector<DirEntry>> SnapviewServer::list_by_name(Call& call, OpenNode&
     std::ranges::move(reply.entries, std::back_inserter(entries));
   }
   std::ranges::sort(entries, {}, &DirEntry::name);
-  for (std::uint64_t position = 0; DirEntry & entry : entries) {
+  for (std::uint64_t position = 0; DirEntry& entry : entries) {
     entry.d_off = ++position;
     entry.d_ino ^= directory.node.mask.ino();
     if (entry.name == "." || entry.name == "..") entry.stat = {};

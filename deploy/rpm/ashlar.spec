@@ -18,7 +18,7 @@ Provides: %1%{?_isa} = %{glusterfs_version}
 %global __provides_exclude_from ^%{_libdir}/ashlar/
 
 Name: ashlar
-Version: 0.5.0
+Version: 0.6.0
 Release: 1%{?dist}
 Summary: Distributed filesystem compatible with GlusterFS
 License: MIT

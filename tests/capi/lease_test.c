@@ -255,7 +255,7 @@ static void objects_have_leases(void **state) {
 static void a_read_beside_another_owner_keeps_the_own_lease(void **state) {
   glfs_lease_t one = {.cmd = GLFS_SET_LEASE, .lease_type = GLFS_RD_LEASE}, two = one;
   glfs_t *fs = *state;
-  char byte;
+  char byte = 0;
   memcpy(one.lease_id, one_id, sizeof one.lease_id);
   memcpy(two.lease_id, two_id, sizeof two.lease_id);
   assert_ok(glfs_mknod(fs, "both", S_IFREG | 0644, 0));

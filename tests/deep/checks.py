@@ -100,7 +100,7 @@ def run_sanitized(runner: Runner, is_quick: bool = False) -> Counts:
     options = {name: os.environ.get(name, value) for name, value in defaults.items()}
     counts = summarized(TESTS / "unit.py", build, *(["--quick"] if is_quick else []), **options)
     runtime = f"-print-file-name=libclang_rt.asan-{os.uname().machine}.so"
-    options["ASHLAR_SANITIZER_RUNTIME"] = subprocess.check_output(["clang-19", runtime], text=True).strip()
+    options["ASHLAR_SANITIZER_RUNTIME"] = subprocess.check_output(["clang-22", runtime], text=True).strip()
     # A daemon has no terminal, so each process writes its report to a file.
     with tempfile.TemporaryDirectory() as reports:
         os.chmod(reports, 0o1777)
