@@ -85,6 +85,16 @@ class Scripts(unittest.TestCase):
     def test_nothing_is_built_if_no_test_could_run(self):
         self.assert_refused_at_once(CAUSE, *UNPRIVILEGED, "tools/test", "e2e")
 
+    def test_an_older_compiler_is_refused_with_the_remedy(self):
+        self.replace("tools/check-machine")
+        (self.tree / "bin").mkdir()
+        (self.tree / "bin/g++").write_text("#!/bin/sh\necho 12.2.0\n")
+        (self.tree / "bin/g++").chmod(0o755)
+        for command in (["tools/test"], ["tools/demo", "--dir", "demo", "--from-source"]):
+            output, calls = self.call(1, *command)
+            self.assertRegex(output, r"(?s)needs GCC 16, but g\+\+ is version 12.2.0.*tools/install-gcc")
+            self.assertNotRegex(calls, "install-deps|build ")
+
     def test_only_lint_needs_the_history(self):
         self.assert_refused_at_once("git fetch --unshallow", "tools/test", "lint")
 

@@ -64,6 +64,7 @@ provide_dependencies() {
     packages) say "Using the installed packages of Ashlar; --from-source builds this tree instead" ;;
     image) say "Using the programs in $image" ;;
     tree)
+      source "$root/tools/require-gcc"
       say "Installing build tools and compiling Ashlar (the first run takes about 13 minutes of CPU time)"
       lock_build
       packages=()
