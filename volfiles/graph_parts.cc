@@ -163,7 +163,6 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
       block.set("redundancy", std::to_string(geometry.redundancy));
       in_group(block);
       if (graph.is_on("features.bitrot")) block.set("ashlar.bitrot", "on");
-      if (graph.is_on("features.trash")) block.set("ashlar.trash", "on");
     }
   }
   return names;

@@ -68,15 +68,11 @@ ASHLAR_KEY(compound_keys, before_rmdir, "ashlar.before-rmdir", gfid, both, neutr
 /// In an RMDIR: a FirstLock on the entries of the directory, which the brick releases if it has
 /// removed the directory. In the reply, with the value 1: the lock has been released.
 ASHLAR_KEY(compound_keys, then_unlock, "ashlar.then-unlock", bytes, both, neutral)
-/// The same for a FirstLock on the data, with which disperse locks a directory. Bricks before 0.5.0
-/// would reject that in `then_unlock`.
+/// The same for a FirstLock on the data, with which disperse locks a directory.
 ASHLAR_KEY(compound_keys, then_unlock_inode, "ashlar.then-unlock-inode", bytes, both, neutral)
 
 // --- The atomic PUT (protocol/compound/atomic_put.h) ---------------------------------------------
 
-/// In the reply to SETVOLUME, with the value 1: the brick knows `key` in a PUT. protocol/client
-/// repeats that to its parent in each reply that has compound_keys::has_steps.
-ASHLAR_KEY(atomic_put, is_known, "ashlar.atomic-put", flag, reply, neutral)
 /// In a PUT, with the value 1: the name must not exist, and leads to the complete file or to
 /// nothing. The offset is 0 and `xattr` is empty. The xdata is that of a CREATE, and may have the
 /// keys of compound_keys::add_setattr(). A fragment of a dispersed file that is not empty comes
@@ -85,8 +81,6 @@ ASHLAR_KEY(atomic_put, key, "ashlar.atomic-put", flag, request, writes)
 
 // --- A write and its sync in one round trip (docs/internals/durable-writes.md) -------------------
 
-/// In a SETVOLUME request, with the value 1: the client wants `write_count` in replies.
-ASHLAR_KEY(sync_keys, counts_writes, "ashlar.counts-writes", flag, request, neutral)
 /// The number of the connection's writes that had ended. In the reply to a WRITE, it includes that
 /// write. In the reply to an FSYNC, it is the number at the start of the sync. A translator that
 /// gains nothing from `early` must leave the key out of its reply to a WRITE.

@@ -2,7 +2,10 @@
 
 // --- The handshake -------------------------------------------------------------------------------
 
-// Keys with which a brick announces itself in its reply to SETVOLUME. GlusterFS's bricks send none
+/// In the request and in the reply: the sender's protocol_level. GlusterFS sends none.
+ASHLAR_KEY(handshake_keys, level, "ashlar.level", number, both, neutral)
+
+// Keys with which a brick describes itself in its reply to SETVOLUME. GlusterFS's bricks send none
 // of them, and GlusterFS's clients ignore them. See docs/internals/reconnect.md.
 
 /// With the value 1: the brick has ended this client's earlier sessions, so none of their requests
@@ -11,12 +14,9 @@ ASHLAR_KEY(handshake_keys, fenced, "ashlar.fenced", flag, reply, neutral)
 /// The boot id of the brick's host, as text. A client with the same boot id runs on that host. For
 /// a brick without a cache epoch, a new boot id means that unsynced writes may be lost.
 ASHLAR_KEY(handshake_keys, boot_id, "ashlar.boot-id", text, reply, neutral)
-/// In the request and in the reply, with the value 1: the sender knows pids::translator. GlusterFS
-/// and earlier releases use pids::no_root_squash in its place.
-ASHLAR_KEY(handshake_keys, translator_pid, "ashlar.translator-pid", flag, both, neutral)
-/// In the request, with the value 1: the client has files to reopen. In the reply: the brick wants
-/// a SET_LK_VER when the client has reopened them and reclaimed their locks.
-ASHLAR_KEY(handshake_keys, reopens, "ashlar.reopens", flag, both, neutral)
+/// In the request, with the value 1: the client has files to reopen, and sends a SET_LK_VER when it
+/// has reopened them and reclaimed their locks.
+ASHLAR_KEY(handshake_keys, reopens, "ashlar.reopens", flag, request, neutral)
 
 // The key with which a brick checks the volfile of a client (docs/internals/generations.md).
 
@@ -57,16 +57,12 @@ ASHLAR_KEY(getspec_keys, is_started, "ashlar.is-started", flag, reply, neutral)
 
 // --- The caller of a request ---------------------------------------------------------------------
 
-/// In the reply to SETVOLUME, with the value 1: the brick accepts `groups`.
-ASHLAR_KEY(caller_keys, accepts_groups, "ashlar.accepts-groups", flag, reply, neutral)
 /// In a request: all supplementary groups of a caller that has more than a credential can hold, as
 /// XDR unsigned integers.
 ASHLAR_KEY(caller_keys, groups, "ashlar.groups", bytes, request, read_only)
 
-/// In a request: the Call::id of a sampled request. It is sent only to a brick whose SETVOLUME
-/// reply has `accepts_context`.
+/// In a request: the Call::id of a sampled request.
 ASHLAR_KEY(trace, context, "ashlar.trace", number, request, read_only)
-ASHLAR_KEY(trace, accepts_context, "ashlar.accepts-trace", flag, reply, neutral)
 
 // --- The request log (protocol/recovery/request_log_keys.h) --------------------------------------
 
@@ -91,8 +87,6 @@ ASHLAR_KEY(request_log, written, "ashlar.request-written", number, reply, neutra
 ASHLAR_KEY(generation, key, "ashlar.generation", text, reply, neutral)
 /// Accompanies a brick's generation: the latest one that the brick has had for longer than `grace`.
 ASHLAR_KEY(generation, overdue, "ashlar.generation-overdue", text, reply, neutral)
-/// In a SETVOLUME request, with the value 1: the client accepts notices.
-ASHLAR_KEY(generation, accepts_notices, "ashlar.accepts-generation", flag, request, neutral)
 
 /// protocol/client reports a newer generation to the owner of its graph as a CacheInvalidation that
 /// has `key`, and the brick's host under this key.
@@ -113,13 +107,12 @@ ASHLAR_KEY(seal, is_set, "ashlar.is-sealed", number, process, neutral)
 
 // --- Lagging bricks (protocol/cluster/lag.h) -----------------------------------------------------
 
-/// In a SETVOLUME request: the client can continue without this brick, and accepts notices. In the
-/// reply: the brick sends notices and answers check_ipc.
-ASHLAR_KEY(lag, notices, "ashlar.lag.notices", flag, both, neutral)
+/// In a SETVOLUME request: the client can continue without this brick, and accepts notices.
+ASHLAR_KEY(lag, notices, "ashlar.lag.notices", flag, request, neutral)
 /// In the request: the brick may refuse the client while its disk is stalled.
 ASHLAR_KEY(lag, may_refuse, "ashlar.lag.may-refuse", flag, request, neutral)
-/// In the request: the brick may disconnect the client after the lag timeout. All clients of 0.3.0
-/// send it, so the brick also requires repeats_its_work().
+/// In the request: the brick may disconnect the client after the lag timeout.
+/// See repeats_its_work().
 ASHLAR_KEY(lag, answers_pings, "ashlar.lag.answers-pings", flag, request, neutral)
 /// In the request: the client answers pings. The value is its ping timeout in seconds, after which
 /// the brick may disconnect it, or 0.

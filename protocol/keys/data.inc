@@ -27,11 +27,7 @@ ASHLAR_KEY(stream_keys, stream, "ashlar.write-stream", flag, both, neutral)
 /// brick waits for the stream writes that it has received, and then fails with `refused` if the
 /// offset lies beyond the end of the file.
 ASHLAR_KEY(stream_keys, follows, "ashlar.write-follows", flag, request, neutral)
-/// In the reply to SETVOLUME, with the value 1: the brick knows `follows`.
-ASHLAR_KEY(stream_keys, accepts_follows, "ashlar.accepts-write-follows", flag, reply, neutral)
 
-/// In the reply to SETVOLUME, with the value 1: the brick knows the keys of relayed writes.
-ASHLAR_KEY(relay, is_known, "ashlar.accepts-relay", flag, reply, neutral)
 /// In a WRITE: asks whether the brick takes part in this client's relayed writes. In the reply: it
 /// does.
 ASHLAR_KEY(relay, offer, "ashlar.relay", flag, both, neutral)
@@ -42,10 +38,6 @@ ASHLAR_KEY(relay, size, "ashlar.relay-size", number, request, neutral)
 ASHLAR_KEY(relay, position, "ashlar.relay-position", number, request, neutral)
 
 // --- Clones (protocol/cluster/clones.h) ----------------------------------------------------------
-
-/// In the reply to SETVOLUME, with the value 1: the brick answers `support_ipc`, and copies a whole
-/// range or fails.
-ASHLAR_KEY(clones, is_known, "ashlar.clone.known", flag, reply, neutral)
 
 /// In `support_ipc` and in its reply: the gfid of the source, and a Support.
 ASHLAR_KEY(clones, source_key, "ashlar.clone.source", gfid, request, neutral)

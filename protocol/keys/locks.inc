@@ -141,9 +141,6 @@ ASHLAR_KEY(delegation, expected_key, "ashlar.delegation.expected", gfid, request
 /// RENEW: the sender is that holder's next graph, whose fops need not wait for those delegations.
 ASHLAR_KEY(generation, holder_key, "ashlar.delegation.holder", number, both, neutral)
 
-/// In the reply to a RENEW, with the value 1: the brick accepts an attached ACQUIRE.
-ASHLAR_KEY(delegation::attached, accepted_key, "ashlar.delegation.accepts-attached", flag, reply,
-           neutral)
 /// In the reply to the fop, with the id of the delegation. After a refusal, a MKDIR is carried out
 /// all the same, and a listing is empty.
 ASHLAR_KEY(delegation::attached, granted_id_key, "ashlar.delegation.granted-id", number, reply,

@@ -123,19 +123,17 @@ ASHLAR_KEY(victim_keys, is_locked, "ashlar.victim-is-locked", flag, request, neu
 // --- The conditional rename (protocol/names/replace_condition.h) ---------------------------------
 
 /// In a RENAME: the gfid that the new name must lead to, or the null gfid if the name must be free.
-/// In a RENAME or LOOKUP for a brick without `is_known`, protocol/client fails with EOPNOTSUPP.
+/// In a RENAME or LOOKUP for a brick of GlusterFS, protocol/client fails with EOPNOTSUPP.
 /// In a request that creates an object, within a brick: the null gfid says that a lookup has just
 /// found the name free.
 ASHLAR_KEY(replace_condition, key, "ashlar.rename-expected", gfid, request, neutral)
 /// In the error EEXIST, with the value 1: the condition was false, and nothing has changed.
 ASHLAR_KEY(replace_condition, is_refused, "ashlar.rename-expected", flag, reply, neutral)
-/// In the reply to SETVOLUME, with the value 1: the brick evaluates the condition.
-ASHLAR_KEY(replace_condition, is_known, "ashlar.rename-expected", flag, reply, neutral)
 
 // The condition that a rename moves the object that its client has examined.
 
 /// In a RENAME: the gfid that the old name must lead to. Otherwise the request fails with ESTALE.
-/// Bricks of GlusterFS and of releases before 0.4.0 ignore the key.
+/// Bricks of GlusterFS ignore the key.
 ASHLAR_KEY(source_condition, key, "ashlar.rename-source", gfid, request, neutral)
 
 // How a step of distribute tells its caller that it has met the record of an unresolved rename.
@@ -203,10 +201,6 @@ ASHLAR_KEY(trash, directory_key, "ashlar.trash-directory", gfid, reply, neutral)
 ASHLAR_KEY(trash, name_key, "ashlar.trash-name", text, reply, neutral)
 /// In the reply: the trash is on, but has not kept the data of the piece.
 ASHLAR_KEY(trash, not_kept_key, "ashlar.trash-not-kept", flag, reply, neutral)
-
-/// In name_votes::hello_ipc: the client asks for records of names although the trash is on. In the
-/// reply: a rollback on this brick also undoes a move to the trash.
-ASHLAR_KEY(trash, records_key, "ashlar.names.with-trash", flag, both, neutral)
 
 /// In an UNLINK or a RENAME: 1 if the request is a repair and 0 if it is not, whoever sends it.
 ASHLAR_KEY(salvage, repair_key, "ashlar.salvage", number, request, writes)

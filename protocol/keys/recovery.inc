@@ -67,9 +67,6 @@ ASHLAR_NAME(recovery_keys, record_xattr, "trusted.ashlar.recovery", text, stored
 
 // --- Bricks that have gone back in time (protocol/recovery/requests.h) ---------------------------
 
-/// In the reply to SETVOLUME, with the value 1: the brick knows `query_ipc` and `update_ipc`.
-ASHLAR_KEY(peer_counts, is_known, "ashlar.peer-counts", flag, reply, neutral)
-
 /// In both requests: a text without spaces that names the volume, this brick and its peer.
 ASHLAR_KEY(peer_counts, pair, "ashlar.count-pair", text, request, neutral)
 /// In both requests, with any value: the brick raises its count although it has not restarted.

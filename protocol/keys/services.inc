@@ -44,7 +44,7 @@ ASHLAR_NAME(journal, clock_xattr, "trusted.ashlar.journal-clock", text, stored, 
 ASHLAR_KEY(fsck, message_key, "ashlar.check.message", bytes, both, writes)
 
 /// In the reply to a probe of the root: when the brick's process started, in nanoseconds since
-/// 1970. Version 0.2.0 omits it.
+/// 1970.
 ASHLAR_KEY(fsck, started_key, "ashlar.check.started", number, reply, neutral)
 
 /// A check holds an inode lock on the root in this domain, so that only one check runs at a time.
@@ -116,8 +116,7 @@ ASHLAR_KEY(sorted_window, last, "ashlar.sorted-last", bytes, reply, neutral)
 
 /// In SETVOLUME: the client asks to be exempt from the rule that marked objects are read-only. The
 /// brick agrees if the client has the volume's password.
-/// In the reply, with the value 1: the brick enforces that rule and `not_before`.
-ASHLAR_KEY(locked_objects, key, "ashlar.locked-objects", flag, both, neutral)
+ASHLAR_KEY(locked_objects, key, "ashlar.locked-objects", flag, request, neutral)
 
 /// In any request: a time in seconds since 1970, which the sender believes to have passed. The
 /// brick refuses the request with EPERM if its clock is more than `clock_tolerance_s` before it.

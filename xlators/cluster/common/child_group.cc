@@ -36,7 +36,7 @@ void ChildGroup::set_child_up(std::size_t child, bool is_up) {
   // A second ChildUp means a new connection, so the session changes in that case too.
   if (!state.is_up && !is_up) return;
   state.is_up = is_up;
-  state.supports_compound = state.supports_steps = state.supports_put = false;
+  state.supports_compound = state.supports_steps = false;
   ++state.session;
   ++generation_;
   if (is_up)
@@ -68,9 +68,9 @@ bool ChildGroup::all_support_steps() const {
 }
 
 Result<Void> ChildGroup::check_put(const Put& op, std::optional<ChildSet> locked) const {
-  bool is_possible = atomic_put::is_requested(op) && locked.value_or(up_) == all();
-  for (const Child& child : children_)
-    if (locked || child.supports_steps) is_possible = is_possible && child.supports_put;
+  // Without a lock, protocol/client is the first to know of a brick of GlusterFS.
+  const bool is_possible = atomic_put::is_requested(op) &&
+                           (locked ? *locked == all() && all_support_steps() : up_ == all());
   if (is_possible) return Void{};
   return raise(Errno::opnotsupp, "a put must be atomic, and all bricks must be up and support it");
 }

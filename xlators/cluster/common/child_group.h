@@ -98,7 +98,6 @@ class ChildGroup {
     bool supports_compound = false;
     /// The brick has confirmed compound_keys::has_steps on this connection.
     bool supports_steps = false;
-    bool supports_put = false;  ///< It has confirmed atomic_put::is_known with that.
     std::uint32_t session = 0;  ///< Grows on each connect and disconnect.
     std::uint32_t reading = 0;  ///< The number of reads in flight.
     Nanos latency{0};           ///< The smoothed latency of reads.

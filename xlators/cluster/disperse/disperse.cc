@@ -25,7 +25,7 @@ Result<Void> Disperse::init() {
   hedges_.set_enabled(options_.hedges_reads);
   log_.debug("{}+{} fragments, coded with {}", group_.needed(), options_.redundancy,
              group_.codec().variant());
-  name_agreement_.set_recording(options_.has_atomic_names, options_.has_trash);
+  name_agreement_.set_recording(options_.has_atomic_names);
   if (options_.is_heal_daemon) name_agreement_.start_collecting();
   status_.start(nursery_);
   if (options_.is_heal_daemon) daemon_.start();
@@ -48,7 +48,7 @@ Result<Void> Disperse::reconfigure(const OptionMap& map) {
   const HealWork::Policy before = healer_.heal_policy();
   TRY_VOID(group_.configure(fresh));
   options_ = fresh;
-  name_agreement_.set_recording(options_.has_atomic_names, options_.has_trash);
+  name_agreement_.set_recording(options_.has_atomic_names);
   daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
   return Void{};

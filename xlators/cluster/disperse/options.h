@@ -29,7 +29,6 @@ struct Options {
   std::uint32_t heal_window = 32;
   bool heals_at_once = true;
   bool has_atomic_names = true;
-  bool has_trash = false;
   bool optimistic = true;
   bool parallel_writes = true;
   std::uint32_t stripe_cache = 4;
@@ -75,7 +74,6 @@ struct Options {
           .range(1, 1024),
       key("ashlar.atomic-names", &Options::has_atomic_names,
           "Agree on each change of names with the bricks that keep records"),
-      key("ashlar.trash", &Options::has_trash, "The bricks move deleted files to their trash"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal small files, and directories that lack few names, under a single lock"),
       key("optimistic-change-log", &Options::optimistic,

@@ -64,8 +64,7 @@ Result<Void> Replicate::init() {
   replicas_.heal_first = std::bind_front(&Replicate::heal_first, this);
   replicas_.heal_if_missing = std::bind_front(&Replicate::heal_if_missing, this);
   replicas_.on_pending_heal = [this](std::size_t child) { clean_.remove(child); };
-  name_agreement_.set_recording(options_.has_atomic_names && have_quorums_a_brick_in_common(),
-                                options_.has_trash);
+  name_agreement_.set_recording(options_.has_atomic_names && have_quorums_a_brick_in_common());
   status_.start(nursery_);
   if (!options_.is_heal_daemon) return Void{};
   if (options_.node_uuid.empty())
@@ -95,8 +94,7 @@ Result<Void> Replicate::reconfigure(const OptionMap& map) {
     return raise(Errno::inval, "option thin-arbiter of a running replica set cannot change");
   TRY_VOID(group_.configure(fresh, nullptr));
   options_ = fresh;
-  name_agreement_.set_recording(options_.has_atomic_names && have_quorums_a_brick_in_common(),
-                                options_.has_trash);
+  name_agreement_.set_recording(options_.has_atomic_names && have_quorums_a_brick_in_common());
   daemon_.follow_policy(before);
   hedges_.set_enabled(options_.hedges_reads);
   return Void{};

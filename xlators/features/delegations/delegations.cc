@@ -16,6 +16,7 @@
 #include "lease_file.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/previous_release.h"
 #include "table.h"
 #include "xattr_replies.h"
 
@@ -330,7 +331,7 @@ Result<Ipc::Reply> BrickDelegations::renew(const Call& call, const Dict& request
   holder.lease_end = lane().now() + lease_time;
   Ipc::Reply reply;
   reply.xdata.set_int(granted_key, 1);
-  reply.xdata.set_int(attached::accepted_key, 1);
+  reply.xdata.set_int(previous_release::accepts_attached, 1);
   reply.xdata.set_int(generation::holder_key, static_cast<std::int64_t>(sender));
   if (!holder.recalled.empty())
     reply.xdata.set_bytes(ids_key, encode_ids({holder.recalled.begin(), holder.recalled.end()}));

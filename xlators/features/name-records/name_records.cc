@@ -11,6 +11,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/previous_release.h"
 #include "xlators/features/name-records/record_table.h"
 #include "xlators/features/name-records/snapshot_hold.h"
 
@@ -39,8 +40,8 @@ struct Request {
 };
 
 /// A listing of a busy directory ends only if it outlasts the changes that it has met, so the wait
-/// doubles with each rejection. It also doubles with each repetition of the awaited change, because
-/// a client of 0.4.0 aborts that change after any rejection.
+/// doubles with each rejection. It also doubles with each repetition of the awaited change, so
+/// that a change which has had to give way is disturbed less often.
 Nanos timeout_for(const Request& request, const Record& awaited) {
   constexpr std::uint64_t doublings_max = 14;
   const bool may_overtake = awaited.change.id < request.change && !awaited.is_being_decided();
@@ -122,8 +123,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   }
   void client_gone(Client& client) override {
     table_.end_session(client);
-    older_clients_.erase(&client);
-    clients_without_trash_.erase(&client);
+    glusterfs_clients_.erase(&client);
   }
   void dump(StateDump& out) const override {
     out.section("xlator.features.name-records." + name());
@@ -135,7 +135,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (std::same_as<F, Ipc>) {
-      if (op.op == older_clients_ipc) return list_older_clients();
+      if (op.op == older_clients_ipc) return list_glusterfs_clients();
       if (op.op == open_records_ipc) return list_open_records();
       if (op.op == capture::control_ipc) return Ipc::Reply{.xdata = snapshot_.answer(op.xdata)};
     }
@@ -168,7 +168,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
   /// Whether a client that knows nothing of records could repair or change the names.
   enum class Access : std::uint8_t { to_object, to_names };
 
-  Ipc::Reply list_older_clients() const;
+  Ipc::Reply list_glusterfs_clients() const;
   Ipc::Reply list_open_records();
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Request& request, const Selector& selects);
@@ -197,22 +197,18 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   Options options_;
   /// The clients that have looked something up without a session.
-  std::map<Client*, ClientPtr> older_clients_;
-  /// The clients of release 0.4.0, which ask for no records while the trash is on.
-  std::map<Client*, ClientPtr> clients_without_trash_;
+  std::map<Client*, ClientPtr> glusterfs_clients_;
   std::uint64_t attribute_changes_ = 0;
   const LocalNames names_{*this};
   RecordTable table_{*this, names_, log_};
   SnapshotHold snapshot_{table_, [this] { request_decision(); }};
 };
 
-Ipc::Reply NameRecords::list_older_clients() const {
+Ipc::Reply NameRecords::list_glusterfs_clients() const {
   constexpr std::size_t clients_max = 10;
   std::vector<std::string> ids;
-  for (const ClientPtr& client : older_clients_ | std::views::values)
+  for (const ClientPtr& client : glusterfs_clients_ | std::views::values)
     if (ids.size() < clients_max && !table_.has_session(client)) ids.emplace_back(client->uid());
-  for (const ClientPtr& client : clients_without_trash_ | std::views::values)
-    if (ids.size() < clients_max && options_.has_trash) ids.emplace_back(client->uid());
   Ipc::Reply reply;
   reply.xdata.set_bytes(message_key, encode(ids));
   return reply;
@@ -285,7 +281,7 @@ Result<Void> NameRecords::await(const Request& request, Access access, const Sel
   if (left.empty()) return Void{};
   if (table_.has_session(request.call.client)) return reject(request, left);
   if (access == Access::to_object) return Void{};
-  reached("name records: an older client ends the record of a change");
+  reached("name records: a client of GlusterFS ends the record of a change");
   for (const RecordPtr& record : left) table_.learn({record->change.id, Outcome::abandoned});
   return table_.flush();
 }
@@ -433,7 +429,7 @@ Result<Lookup::Reply> NameRecords::serve(const Request& request, Lookup& op) {
   const Access access = wanted ? Access::to_names : Access::to_object;
   Gfid object = wanted ? Gfid::null() : op.loc.gfid();
   const bool knows_records = table_.has_session(call.client);
-  if (!knows_records) older_clients_.try_emplace(call.client.get(), call.client);
+  if (!knows_records) glusterfs_clients_.try_emplace(call.client.get(), call.client);
   const Selector is_shown = [&](const Undo& undo, bool has_owner) {
     return undo.has_object(object) ||
            (wanted && (undo.has_name(*wanted) || undo.effect.before == wanted->directory)) ||
@@ -491,9 +487,7 @@ Result<Ipc::Reply> NameRecords::serve(const Request& request, Ipc& op) {
   Ipc::Reply reply;
   if (op.op == hello_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.session_of(call.client)));
-    reply.xdata.set_int(trash::records_key, 1);
-    if (!op.xdata.contains(trash::records_key))
-      clients_without_trash_.try_emplace(call.client.get(), call.client);
+    reply.xdata.set_int(previous_release::names_with_trash, 1);
   } else if (op.op == list_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.without_owner()));
   } else if (op.op == progress_ipc) {

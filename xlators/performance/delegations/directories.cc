@@ -217,8 +217,7 @@ bool Directories::request(Id id, const Gfid& gfid, std::size_t limit, bool is_wr
   const auto read = [&] {
     *listed = fetcher_.read_pages(gfid, op.xdata, [&] { return leases_.is_refused(id); });
   };
-  const bool is_granted = listed && leases_.accept_attached() ? leases_.acquire_attached(id, read)
-                                                              : leases_.acquire(op);
+  const bool is_granted = listed ? leases_.acquire_attached(id, read) : leases_.acquire(op);
   ++(is_granted ? grants_ : refusals_);
   if (is_write && !is_granted) history_of(gfid).write.extend(self_.lane().now());
   return is_granted;
@@ -346,21 +345,9 @@ void Directories::record_new_entry(const Gfid& directory) {
 }
 
 bool Directories::acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send) {
-  Lease request{.loc = Loc::of(op.loc.parent)};
-  if (is_write) request.xdata.set_int(write_key, 1);
-  request.xdata.set_uint(id_key, id);
-  bool is_granted = false;
-  if (leases_.accept_attached()) {
-    op.xdata.merge(std::move(request.xdata));
-    is_granted = leases_.acquire_attached(id, send);
-  } else {
-    request.xdata.set_gfid(new_gfid_key, op.xdata.get_gfid(keys::gfid_req).value_or(Gfid::null()));
-    request.xdata.set_text(new_name_key, op.loc.name);
-    Nursery beside;
-    beside.spawn([&] { is_granted = leases_.acquire(request); });
-    send();
-    beside.join();
-  }
+  if (is_write) op.xdata.set_int(write_key, 1);
+  op.xdata.set_uint(id_key, id);
+  const bool is_granted = leases_.acquire_attached(id, send);
   ++(is_granted ? grants_ : refusals_);
   return is_granted;
 }

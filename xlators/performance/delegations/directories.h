@@ -34,7 +34,7 @@ class Directories {
   void set_sends_upcalls(bool sends_upcalls);
 
   /// Acquires and lists the directory, unless that is done or was refused recently. Suspends.
-  /// cost  that of the Fetcher's listing; 1 round trip more with bricks of an earlier release
+  /// cost  that of the Fetcher's listing
   void acquire(const Gfid& gfid, std::size_t limit = entries_max);
   /// Whether acquire() would send anything.
   bool may_acquire(const Gfid& gfid) const;
@@ -65,8 +65,8 @@ class Directories {
   Id expect_new(const Gfid& parent, const Gfid& gfid);
   /// This client is adding a name to the directory.
   void record_new_entry(const Gfid& directory);
-  /// Runs `send`, which sends `op`. The ACQUIRE needs no listing. It is attached to `op`, or sent
-  /// beside it to bricks of an earlier release. Suspends.
+  /// Runs `send`, which sends `op`. The ACQUIRE needs no listing. It is attached to `op`.
+  /// Suspends.
   bool acquire_new(Id id, Mkdir& op, bool is_write, const std::function<void()>& send);
   /// Holds a directory whose mkdir is being logged. Other clients can reach it only through its
   /// parent, whose write delegation protects it until the returned function has acquired it.

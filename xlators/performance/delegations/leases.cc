@@ -133,7 +133,6 @@ void Leases::renew(Brick& brick) {
       brick.returned.push_back(id);
   brick.must_renew |= brick.has_recalls && !brick.returned.empty();
   if (generation != brick.generation) return;
-  brick.accepts_attached = reply->xdata.contains(attached::accepted_key);
   brick.valid_until = sent_at + client_lease_time;
   find_earliest_end();
   renewed_.notify_all();
@@ -154,11 +153,6 @@ bool Leases::acquire(const Lease& request) {
     return reply && reply->xdata.contains(granted_key);
   });
   return std::ranges::count(grants, false) == 0;
-}
-
-bool Leases::accept_attached() const {
-  return std::ranges::all_of(
-      bricks_, [](const Brick& brick) { return !brick.is_up || brick.accepts_attached; });
 }
 
 bool Leases::acquire_attached(Id id, const std::function<void()>& send) {
@@ -268,7 +262,6 @@ void Leases::notify(const Xlator& from, const Event& event) {
     brick->is_up = is_up;
     count_bricks();
     find_earliest_end();
-    brick->accepts_attached = false;
     brick->retry_at = Nanos::min();
     hooks_.lost();
     // A recall may have been lost with the connection, and the brick sends it only once.

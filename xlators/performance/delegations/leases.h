@@ -54,8 +54,6 @@ class Leases {
   /// at once while a brick is down. Suspends.
   /// cost  1 round trip
   bool acquire(const Lease& request);
-  /// Whether every connected brick accepts an ACQUIRE that is attached to another fop.
-  bool accept_attached() const;
   /// Runs `send`, which sends fops with the attached ACQUIRE of this id through the cluster
   /// translators. Returns true if every connected brick has granted it, and none has refused it.
   /// Suspends.
@@ -80,7 +78,7 @@ class Leases {
  private:
   struct Brick {
     Xlator* xlator = nullptr;
-    bool is_up = false, accepts_attached = false;
+    bool is_up = false;
     bool is_renewing = false, must_renew = false, has_recalls = false, has_asked = false;
     /// Counts the events after which the reply to an earlier RENEW gives no lease.
     std::uint64_t generation = 0;

@@ -187,13 +187,10 @@ LocalChanges::Answer<Rmdir> LocalChanges::apply(const Call& call, const Rmdir& o
   return remove_entry(call, op);
 }
 
-/// The replay needs bricks that evaluate the conditions of a rename. All bricks that accept an
-/// attached ACQUIRE do.
 LocalChanges::Answer<Rename> LocalChanges::apply(const Call& call, const Rename& op) {
   const Gfid parent = op.from.pargfid();
   if (!op.xdata.empty() || !is_ordinary_name(op.from) || !is_ordinary_name(op.to) ||
-      op.to.pargfid() != parent || op.from.name == op.to.name || !prepare(parent, parent) ||
-      !directories_.leases().accept_attached())
+      op.to.pargfid() != parent || op.from.name == op.to.name || !prepare(parent, parent))
     return {};
   Directory* directory = parent_for(call, op.from);
   Object* file = directory ? removable_entry(call, op.from) : nullptr;

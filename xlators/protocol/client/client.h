@@ -9,6 +9,7 @@
 #include "core/leaf_offset.h"
 #include "core/xlator.h"
 #include "protocol/cluster/generation.h"
+#include "protocol/peer_kind.h"
 #include "rpc/client.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/tls/options.h"
@@ -208,7 +209,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   Result<Endpoint> ask_any_glusterd();
   Result<Endpoint> ask_glusterd(const Endpoint& glusterd);
   Result<Void> greet(Connection& connection);
-  Result<Void> set_volume(Connection& connection);
+  Result<Void> set_volume(Connection& connection, bool reopens);
   Dict handshake_dict();
   Result<Void> accept_answer(const msg::SetvolumeReply& reply);
   void went_up(Connection& connection);
@@ -236,22 +237,13 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   RequestSlots request_slots_;
   LeafOffsets offsets_;
   Gfid context_id_;
-  bool reports_reopening_ = false;  ///< See handshake_keys::reopens.
+  PeerKind peer_ = PeerKind::glusterfs;  ///< Of the brick, by the latest handshake.
   std::string volume_id_;
   std::string boot_id_;  ///< Of the brick's host; empty if the brick sends none.
   bool is_fenced_ = false;
-  bool accepts_groups_ = false;   ///< The brick reads groups from xdata, see protocol/all_groups.h.
-  bool accepts_traces_ = false;   ///< See protocol/monitoring/trace.h.
-  bool accepts_follows_ = false;  ///< See stream_keys::accepts_follows.
-  bool knows_clones_ = false;     ///< See protocol/cluster/clones.h.
-  bool checks_replace_ = false;   ///< See protocol/names/replace_condition.h.
-  bool accepts_relay_ = false;    ///< See protocol/streams/relay.h.
-  bool has_atomic_put_ = false;   ///< See protocol/compound/atomic_put.h.
-  bool protects_locked_objects_ = false;  ///< See protocol/s3/locked_objects.h.
-  bool knows_translator_pid_ = false;     ///< See handshake_keys::translator_pid.
-  bool is_same_host_ = false;             ///< The brick is on this host.
-  bool has_local_link_ = false;           ///< See rpc/shm/link.h.
-  std::uint64_t request_count_ = 0;       ///< Of fops and releases.
+  bool is_same_host_ = false;        ///< The brick is on this host.
+  bool has_local_link_ = false;      ///< See rpc/shm/link.h.
+  std::uint64_t request_count_ = 0;  ///< Of fops and releases.
   Pace local_pace_;
   std::uint64_t local_read_count_ = 0;
   std::uint64_t setvolume_count_ = 0;

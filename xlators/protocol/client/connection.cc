@@ -5,6 +5,7 @@
 #include "core/graph_walk.h"
 #include "core/process.h"
 #include "protocol/cluster/generation.h"
+#include "protocol/peer_level.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
 #include "xlators/protocol/client/client.h"
@@ -14,6 +15,8 @@ namespace {
 
 constexpr std::int64_t op_version = 100000;  // of GlusterFS 10
 constexpr std::string_view client_version = "10.3";
+/// The origin of the error for a brick that answers, but must not be used.
+constexpr std::string_view unfit_brick = "handshake";
 constexpr Nanos handshake_time = std::chrono::seconds(lag::default_ping_timeout_s);
 constexpr Nanos default_reconnect_wait = std::chrono::seconds(42);
 
@@ -305,7 +308,8 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
                  describe(opened.error()));
   }
   connection.set_flavor(onc::Flavor::glusterfs_v3);
-  TRY_VOID(set_volume(connection));
+  const bool reopens = !remote_fds_.empty();
+  TRY_VOID(set_volume(connection, reopens));
   connection.enable_progress_pings();
   TRY_VOID(check_may_connect());
   TRY_VOID(unsynced_.check_cache_epoch(ConnectionPtr(&connection), lane().now() + handshake_time));
@@ -315,7 +319,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   connected_at_ = lane().now();
   reopen_all(session_);
   lock_delegations_.return_lost(connection);
-  if (reports_reopening_)
+  if (reopens && is_ashlar(peer_))
     connection.post_message(msg::programs::handshake, msg::set_lk_ver, msg::SetLkVerRequest{});
   return check_may_connect();
 }
@@ -333,8 +337,7 @@ Dict ProtocolClient::handshake_dict() {
   dict.set_text(DictKey("client-version"), std::string(client_version));
   dict.set_uint(DictKey("clnt-lk-version"), 1);
   dict.set_uint(DictKey("volfile-checksum"), 0);
-  dict.set_int(handshake_keys::translator_pid, 1);
-  dict.set_int(generation::accepts_notices, 1);
+  peer_level::add_to_request(dict);
   std::string bricks;
   for (const ProtocolClient* leaf : all_bricks())
     if (!leaf->options_.generation.empty()) bricks.append(leaf->name()).append(" ");
@@ -343,9 +346,7 @@ Dict ProtocolClient::handshake_dict() {
     if (const XlatorSpec& set = graph().spec()[parent->index()]; set.type == "cluster/replicate")
       dict.set_int(late_clients::replica_count,
                    std::ssize(set.children) - (set.options.contains("thin-arbiter") ? 1 : 0));
-  dict.set_int(sync_keys::counts_writes, 1);
   lag_.offer_keys(dict);
-  if (!remote_fds_.empty()) dict.set_int(handshake_keys::reopens, 1);
   // A client that does not wait for a reconnect never asks what became of a request.
   if (reconnect_wait() > Nanos(0)) dict.set_int(request_log::token, 1);
   if (!volume_id_.empty() && !options_.remote_subvolume.starts_with("snapd"))
@@ -353,8 +354,9 @@ Dict ProtocolClient::handshake_dict() {
   return dict;
 }
 
-Result<Void> ProtocolClient::set_volume(Connection& connection) {
+Result<Void> ProtocolClient::set_volume(Connection& connection, bool reopens) {
   Dict request = handshake_dict();
+  if (reopens) request.set_int(handshake_keys::reopens, 1);
   if (options_.uses_checksums && connection.benefits_from_checksums()) {
     request.set_int(handshake_keys::record_checksums, 1);
     connection.accept_checksums();
@@ -380,21 +382,13 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
   if (!volume_id_.empty() && !volume_id.empty() && volume_id != volume_id_)
     return raise(Errno::inval,
                  fmt::format("the brick belongs to volume {}, not to {}", volume_id, volume_id_));
+  const std::optional<PeerKind> kind = peer_level::kind_of_brick(dict);
+  if (!kind)
+    return fail(Errno::proto, unfit_brick, fmt::format("it {}", previous_release::refusal));
+  peer_ = *kind;
   if (!volume_id.empty()) volume_id_ = volume_id;
   is_fenced_ = dict.get_int(handshake_keys::fenced).value_or(0) == 1;
-  lag_.handshake_accepted(dict);
-  counts_.handshake_accepted(dict);
-  reports_reopening_ = dict.get_int(handshake_keys::reopens) == 1;
   request_slots_.connected(dict.get_int(request_log::token));
-  accepts_groups_ = dict.get_int(caller_keys::accepts_groups).value_or(0) == 1;
-  has_atomic_put_ = dict.get_int(atomic_put::is_known) == 1;
-  checks_replace_ = dict.get_int(replace_condition::is_known) == 1;
-  protects_locked_objects_ = dict.get_int(locked_objects::key) == 1;
-  accepts_traces_ = dict.get_int(trace::accepts_context).value_or(0) == 1;
-  accepts_follows_ = dict.get_int(stream_keys::accepts_follows) == 1;
-  knows_clones_ = dict.get_int(clones::is_known) == 1;
-  accepts_relay_ = dict.get_int(relay::is_known) == 1;
-  knows_translator_pid_ = dict.get_int(handshake_keys::translator_pid) == 1;
   const std::string boot_id(dict.get_text(handshake_keys::boot_id).value_or(""));
   boot_id_ = boot_id;
   is_same_host_ =
@@ -481,6 +475,9 @@ bool ProtocolClient::attempt_failed(const Error& error) {
     notify_parents(AuthFailed{.reason = error.detail + remedy});
     return error == Errno::noent;  // self-heal may still create the directory
   }
+  if (error.origin == unfit_brick && why_lost_ != before)
+    log_.error("cannot use brick {}:{}: {}", options_.remote_host, options_.remote_subvolume,
+               error.detail);
   if (!was_ever_up_ && !std::exchange(reported_down_, true)) {
     log_.warning("cannot reach brick {}: {}", options_.remote_subvolume, describe(error));
     notify_parents(ChildDown{});

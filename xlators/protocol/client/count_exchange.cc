@@ -36,10 +36,6 @@ struct CountExchange::Side {
   bool is_current() const { return !counts.contains(peer_counts::is_due) && own() == peer->seen(); }
 };
 
-void CountExchange::handshake_accepted(const Dict& reply) {
-  is_known_ = reply.get_int(peer_counts::is_known) == 1;
-}
-
 std::vector<CountExchange*> CountExchange::connected_peers() const {
   std::vector<CountExchange*> peers;
   for (ProtocolClient* other : client_.all_bricks())
@@ -49,7 +45,8 @@ std::vector<CountExchange*> CountExchange::connected_peers() const {
 }
 
 Result<Void> CountExchange::greet(Connection& connection) {
-  if (!is_known_ || client_.set_ == nullptr || client_.nursery_.is_closing()) return Void{};
+  if (!is_ashlar(client_.peer_) || client_.set_ == nullptr || client_.nursery_.is_closing())
+    return Void{};
   connection_ = ConnectionPtr(&connection);
   struct Progress {
     std::size_t running = 0;

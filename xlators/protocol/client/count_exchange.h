@@ -17,7 +17,6 @@ class CountExchange {
  public:
   explicit CountExchange(ProtocolClient& client) : client_(client) {}
 
-  void handshake_accepted(const Dict& reply);
   /// Exchanges the counts with each connected brick of the set, as part of the handshake. A slow
   /// exchange continues in the background, once any peer has checked this brick. Suspends.
   /// cost    1 round trip; 3 after the start of a brick
@@ -38,7 +37,6 @@ class CountExchange {
   static Result<Dict> send(const Side& side, std::uint32_t request, const Dict& occasion);
 
   ProtocolClient& client_;
-  bool is_known_ = false;  ///< See peer_counts::is_known.
   bool is_stepping_ = false;
   ConnectionPtr connection_;  ///< Set earlier than the client's session.
 };

@@ -82,6 +82,28 @@ bool changes_sharded_size(const Dict& operands) {
   return sizes.substr(0, sizeof(std::uint64_t)).find_first_not_of('\0') != std::string_view::npos;
 }
 
+/// Answers a request with a key that a brick of GlusterFS would ignore, to the caller's harm.
+template <class F>
+std::optional<Result<typename F::Reply>> answer_for_glusterfs(const F& op) {
+  const auto lacks = [](const char* feature) {
+    return fail(Errno::opnotsupp, "client",
+                fmt::format("the brick runs GlusterFS, which has no {}; upgrade it", feature));
+  };
+  if constexpr (std::same_as<F, Write>) {
+    if (op.xdata.contains(relay::token)) return fail(relay::failed, "client");
+    if (op.xdata.contains(stream_keys::follows)) return fail(stream_keys::refused, "client");
+  }
+  if constexpr (std::same_as<F, Ipc>)
+    if (clones::is_query(op)) return clones::answer(clones::Support::none);
+  if constexpr (std::same_as<F, Put>)
+    if (atomic_put::is_requested(op)) return lacks("atomic put");
+  if constexpr (AnyOf<F, Rename, Lookup>)
+    if (op.xdata.contains(replace_condition::key)) return lacks("conditional rename");
+  if constexpr (NewEntry<F> || std::same_as<F, Put>)
+    if (locked_objects::asks_for_mark(op.xdata)) return lacks("object lock");
+  return std::nullopt;
+}
+
 constexpr Flock whole_file_unlock{.type = Flock::unlock};
 
 /// The range in which the request releases its owner's POSIX locks, if it does.
@@ -412,25 +434,11 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
       (is_outdated_ || own_generation().is_superseded_by(missed_generation_)))
     return outdated();
   // The caller may have learned about the brick on an earlier connection, or from another brick.
-  if constexpr (std::same_as<F, Write>) {
-    if (!accepts_relay_ && op.xdata.contains(relay::token)) return raise(relay::failed);
-    if (!accepts_follows_ && op.xdata.contains(stream_keys::follows))
-      return raise(stream_keys::refused);
-  }
-  if constexpr (std::same_as<F, Ipc>)
-    if (clones::is_query(op) && !knows_clones_) return clones::answer(clones::Support::none);
-  if constexpr (std::same_as<F, Put>)
-    if (atomic_put::is_requested(op) && !has_atomic_put_)
-      return raise(Errno::opnotsupp, "the brick has no atomic put");
-  if constexpr (AnyOf<F, Rename, Lookup>)
-    if (!checks_replace_ && op.xdata.contains(replace_condition::key))
-      return raise(Errno::opnotsupp, "the brick has no conditional rename; upgrade and restart it");
-  if constexpr (NewEntry<F> || std::same_as<F, Put>)
-    if (!protects_locked_objects_ && locked_objects::asks_for_mark(op.xdata))
-      return raise(Errno::opnotsupp, "the brick has no object lock; upgrade and restart it");
+  if (!is_ashlar(peer_))
+    if (auto answer = answer_for_glusterfs(op)) return *std::move(answer);
   XdrWriter out;
-  // A brick that does not know the translator pid would squash the request.
-  const bool needs_old_pid = call.pid == pids::translator && !knows_translator_pid_;
+  // GlusterFS does not know the translator pid, and would squash the request.
+  const bool needs_old_pid = call.pid == pids::translator && !is_ashlar(peer_);
   if (options_.send_gids && !needs_old_pid) {
     out = connection->begin_call(msg::programs::glfs4, F::procedure, call);
   } else {
@@ -440,10 +448,10 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
     out = connection->begin_call(msg::programs::glfs4, F::procedure, adapted);
   }
   // Bricks do not check reads and writes, so the groups in the credential are enough for them.
-  const bool sends_all_groups = !AnyOf<F, Read, Write> && options_.send_gids && accepts_groups_ &&
+  const bool sends_all_groups = !AnyOf<F, Read, Write> && options_.send_gids && is_ashlar(peer_) &&
                                 !all_groups::fit_into_credential(call);
   if (sends_all_groups) all_groups::add_to(op.xdata, call);
-  const bool sends_trace = trace::is_sampled(call.id) && accepts_traces_;
+  const bool sends_trace = trace::is_sampled(call.id) && is_ashlar(peer_);
   if (sends_trace) op.xdata.set_int(trace::context, static_cast<std::int64_t>(call.id));
   glfs4::encode_request(out, op, static_cast<glfs4::FdNumbers&>(*this));
   if (sends_all_groups) op.xdata.erase(caller_keys::groups);
@@ -508,9 +516,6 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
       record_lock(call, op, reply.xdata.get_int(lock_keys::receipt));
     if (RemoteFd* known = remote(*op.fd); known && op.xdata.contains(lock_keys::shortcuts))
       known->has_offer = reply.xdata.erase(lock_delegation::offer);
-  } else if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk>) {
-    if (has_atomic_put_ && reply.xdata.contains(compound_keys::has_steps))
-      reply.xdata.set_int(atomic_put::is_known, 1);
   } else if constexpr (std::same_as<F, Put>) {
     if (!op.data.empty()) unsynced_.record_change(inodes().intern(reply.stat));
   } else if constexpr (std::same_as<F, Fxattrop>) {

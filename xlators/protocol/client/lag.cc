@@ -44,9 +44,7 @@ void LagWatch::offer_keys(Dict& request) {
   if (timeout() > Nanos(0) && !is_needed_) request.set_int(lag::may_refuse, 1);
 }
 
-void LagWatch::handshake_accepted(const Dict& reply) {
-  has_notices_ = reply.get_int(lag::notices) == 1;
-}
+bool LagWatch::has_notices() const { return client_.is_redundant_ && is_ashlar(client_.peer_); }
 
 void LagWatch::handshake_refused(const Dict& reply) {
   if (reply.contains(lag::is_stalled)) report_state(lag::State::away);
@@ -54,7 +52,7 @@ void LagWatch::handshake_refused(const Dict& reply) {
 
 void LagWatch::watch(Connection& connection) {
   constexpr int checks_per_timeout = 20;
-  if (!has_notices_ || !watches_silence()) return connection.watch_silence({}, {});
+  if (!has_notices() || !watches_silence()) return connection.watch_silence({}, {});
   connection.watch_silence(std::min(timeout() / checks_per_timeout, lag_report_interval),
                            [this](Nanos silence) {
                              const Nanos suspicious = timeout() / 10;
@@ -106,7 +104,8 @@ void LagWatch::check_all_bricks(bool alerts_others) {
 
 /// Does nothing without a connection, and does not wait for the reply.
 void LagWatch::send_check(Dict xdata) {
-  if (!client_.rpc_ || !client_.rpc_->connection() || !has_notices_ || client_.is_stopping_) return;
+  if (!client_.rpc_ || !client_.rpc_->connection() || !has_notices() || client_.is_stopping_)
+    return;
   client_.nursery_.spawn(
       [this, check = Ipc{.op = lag::check_ipc, .xdata = std::move(xdata)}]() mutable {
         Call call;
@@ -127,7 +126,7 @@ void LagWatch::announce_departure() {
 }
 
 void LagWatch::check_brick(bool alerts_others) {
-  if (!client_.rpc_ || !client_.rpc_->connection() || !has_notices_ || timeout() == Nanos(0))
+  if (!client_.rpc_ || !client_.rpc_->connection() || !has_notices() || timeout() == Nanos(0))
     return;
   if (is_checking_ || client_.lane().now() < check_after_ || client_.is_stopping_) return;
   is_checking_ = true;

@@ -24,7 +24,6 @@ class LagWatch {
 
   /// These take the dictionaries of SETVOLUME.
   void offer_keys(Dict& request);
-  void handshake_accepted(const Dict& reply);
   void handshake_refused(const Dict& reply);
 
   /// Watches the connection for silence, according to the current options.
@@ -38,6 +37,8 @@ class LagWatch {
   Result<Ipc::Reply> return_to_brick();
 
  private:
+  /// Whether the brick sends notices, and answers lag::check_ipc.
+  bool has_notices() const;
   bool watches_silence() const;
   void report_state(lag::State state);
   void check_all_bricks(bool alerts_others);
@@ -46,8 +47,7 @@ class LagWatch {
   void announce_departure();
 
   ProtocolClient& client_;
-  bool has_notices_ = false;  ///< The brick has confirmed lag::notices.
-  bool is_stalled_ = false;   ///< According to its last notice on this connection.
+  bool is_stalled_ = false;  ///< According to its last notice on this connection.
   bool is_left_ = false;
   bool is_needed_ = false;                            ///< See lag::return_ipc.
   bool reports_stall_ = false, is_checking_ = false;  ///< A fiber does so.

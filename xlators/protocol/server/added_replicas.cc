@@ -35,14 +35,14 @@ bool AddedReplicas::lacks(const Session& session, const std::string& replica) co
         [&](const auto& name) { return std::string_view(name) == replica; });
   // The brick disconnects a client whose place is outdated.
   if (!session.place.empty()) return session.is_lost;
-  // Clients of GlusterFS and of releases before 0.4.0 send only the options of their volfile.
+  // Clients of GlusterFS send only the options of their volfile.
   if (session.known_replicas.contains(replica)) return false;
   const auto own = generation::Generation::parse(session.generation);
   return !own.is_known() || own.is_superseded_by(additions_.at(replica));
 }
 
 void AddedReplicas::follow(std::string_view replicas, std::string_view generation) {
-  if (replicas.empty()) return;  // the set cannot grow, or the volfile came from an earlier release
+  if (replicas.empty()) return;  // the set cannot grow
   const std::set<std::string> old = std::exchange(replicas_, replicas_in(replicas));
   generation_ = generation::Generation::parse(generation);
   std::erase_if(additions_, [&](const auto& added) { return !replicas_.contains(added.first); });
@@ -97,13 +97,13 @@ void AddedReplicas::load_and_store(Xlator& brick) {
   if (done) done = store(*storage);
   if (!done)
     Log("server").error(
-        "cannot update {}; remount the clients of GlusterFS and of earlier releases after you "
+        "cannot update {}; remount the clients of GlusterFS after you "
         "raise the replica count: {}",
         replicas_xattr.text, describe(done.error()));
 }
 
 void AddedReplicas::learn_from(Session& session, const Dict& requested) const {
-  if (!is_older_client(session)) return;
+  if (!has_unknown_graph(session)) return;
   for (const std::string& name : std::views::keys(additions_))
     if (requested.contains("trusted.afr." + name)) session.known_replicas.insert(name);
 }

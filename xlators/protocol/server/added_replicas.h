@@ -16,8 +16,8 @@
 
 namespace ashlar::server {
 
-/// Whether the client's handshake does not describe its graph, as before release 0.4.0.
-inline bool is_older_client(const Session& session) {
+/// Whether the client's handshake does not describe its graph, like that of GlusterFS.
+inline bool has_unknown_graph(const Session& session) {
   return session.graph_bricks.empty() && session.place.empty();
 }
 
@@ -30,8 +30,9 @@ class AddedReplicas {
  public:
   /// Takes the options ashlar.replicas and ashlar.generation, at the start and when they change.
   void follow(std::string_view replicas, std::string_view generation);
-  /// Adds what earlier processes have left on the brick, and stores the result. Only older clients
-  /// need that, because the others leave a brick that starts with a newer generation. Suspends.
+  /// Adds what earlier processes have left on the brick, and stores the result. Only GlusterFS's
+  /// clients need that, because the others leave a brick that starts with a newer generation.
+  /// Suspends.
   /// cost  1 getxattr in the life of the process; 1 setxattr and 1 sync if the set has changed
   void load_and_store(Xlator& brick);
   /// A client asks only for the counters of the replicas in its graph.

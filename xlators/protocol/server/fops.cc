@@ -12,10 +12,11 @@
 #include "protocol/fops/blocking.h"
 #include "protocol/local_file.h"
 #include "protocol/monitoring/trace.h"
+#include "protocol/previous_release.h"
 #include "xlators/protocol/server/compound_steps.h"
+#include "xlators/protocol/server/glusterfs_clients.h"
 #include "xlators/protocol/server/library_requests.h"
 #include "xlators/protocol/server/locked_objects.h"
-#include "xlators/protocol/server/older_clients.h"
 #include "xlators/protocol/server/read_only_grant.h"
 #include "xlators/protocol/server/rmdir_steps.h"
 #include "xlators/protocol/server/server.h"
@@ -421,7 +422,7 @@ void report_if_opened_late(Server& server, const Session& session, const Call& c
                            Open::Reply& opened, std::uint64_t retired_before) {
   const bool may_be_retired =
       opened.xdata.erase(retired_source::key) || server.retired_sources() != retired_before;
-  if (!may_be_retired || !session.knows_translator_pid || caller.pid == pids::rebalance ||
+  if (!may_be_retired || !is_ashlar(session.kind) || caller.pid == pids::rebalance ||
       caller.pid == pids::self_heal)
     return;
   // The reply can overtake the report in the client, but a set passes on only one brick's reply.
@@ -436,6 +437,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   Error refusal(Errno::ok);
   Result<F> op = glfs4::decode_request<F>(in, resolver, std::move(call.payload()), refusal);
   if (!op) return call.refuse(onc::AcceptStatus::garbage_arguments);
+  if (session.kind != PeerKind::current && previous_release::reveals_earlier_client(*op))
+    refusal = server.expel_earlier_release(call.connection(), session);
   session.was_read_only |= session.link->is_read_only;
   if (session.link->is_read_only && refusal == Errno::ok)
     refusal =

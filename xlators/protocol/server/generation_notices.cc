@@ -71,7 +71,7 @@ void Server::announce_generation() {
   describe_generation(notice.dict.dict);
   rpc_->for_each([&](Connection& connection) {
     const auto* session = connection.state<Session>();
-    if (session && !session->is_lost && session->accepts_generation)
+    if (session && !session->is_lost && is_ashlar(session->kind))
       connection.post_message(msg::programs::callback, generation::notice_procedure, notice);
   });
 }

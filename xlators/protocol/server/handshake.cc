@@ -5,6 +5,7 @@
 
 #include "core/process.h"
 #include "core/report.h"
+#include "protocol/peer_level.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/session_link.h"
 
@@ -28,14 +29,12 @@ std::string identity_of(std::string_view uid) {
 
 void read_lag_keys(const Dict& request, Connection& connection, Session& session) {
   constexpr std::int64_t timeout_s_max = 86'400;
-  const bool answers_pings = request.get_int(lag::answers_pings) == 1;
   const std::optional<std::int64_t> timeout_s = request.get_int(lag::ping_timeout);
   session.accepts_lag_notices = request.get_int(lag::notices) == 1;
   session.lag_number = request.get_int(lag::session);
-  session.repeats_its_work = answers_pings && lag::repeats_its_work(session.process_name);
-  session.ping_timeout_s = std::clamp<std::int64_t>(
-      timeout_s.value_or(answers_pings ? lag::default_ping_timeout_s : 0), 0, timeout_s_max);
-  if (answers_pings || timeout_s) connection.enable_progress_pings();
+  session.repeats_its_work = request.get_int(lag::answers_pings) == 1;
+  session.ping_timeout_s = std::clamp<std::int64_t>(timeout_s.value_or(0), 0, timeout_s_max);
+  if (timeout_s) connection.enable_progress_pings();
 }
 
 /// Copies what a client says about itself.
@@ -47,7 +46,9 @@ void read_description(const Dict& dict, Session& session) {
   session.version = text(dict, "client-version");
   session.op_version = dict.get_int("opversion").value_or(0);
   session.place = text(dict, handshake_keys::place.text);
-  session.knows_translator_pid = dict.get_int(handshake_keys::translator_pid) == 1;
+  session.generation = text(dict, generation::key.text);
+  session.graph_bricks = text(dict, late_clients::graph_bricks.text);
+  session.identity = identity_of(session.client->uid());
 }
 
 /// A receiver of geo-replication admits only the accepted primary, which has no password.
@@ -56,23 +57,11 @@ bool is_exempt_from_object_lock(const Session& session, const Dict& dict) {
          (session.is_trusted && dict.contains(locked_objects::key));
 }
 
-void announce_extensions(Dict& answer) {
-  answer.set_int(caller_keys::accepts_groups, 1);
-  answer.set_int(handshake_keys::translator_pid, 1);
-  answer.set_int(trace::accepts_context, 1);
-  answer.set_int(stream_keys::accepts_follows, 1);
-  answer.set_int(clones::is_known, 1);
-  answer.set_int(relay::is_known, 1);
-  answer.set_int(replace_condition::is_known, 1);
-  answer.set_int(atomic_put::is_known, 1);
-  answer.set_int(peer_counts::is_known, 1);
-  answer.set_int(locked_objects::key, 1);
-}
-
-void read_generation_keys(const Dict& dict, Session& session) {
-  session.accepts_generation = dict.get_int(generation::accepts_notices) == 1;
-  session.generation = dict.get_text(generation::key).value_or("");
-  session.graph_bricks = dict.get_text(late_clients::graph_bricks).value_or("");
+Error earlier_release(const Connection& connection) {
+  const std::string& host = connection.peer().host;
+  return {Errno::proto, "server",
+          fmt::format("the client on {} {}", host.empty() ? "this host" : host,
+                      previous_release::refusal)};
 }
 
 }  // namespace
@@ -107,8 +96,9 @@ msg::SetvolumeReply Server::set_volume(Connection& connection, const Dict& dict)
   Dict& answer = reply.dict.dict;
   if (Result<Void> greeted = greet(connection, dict, answer); !greeted) {
     const Error& error = greeted.error();
-    // The stall has been logged, and every client retries until it ends.
-    if (!answer.contains(lag::is_stalled))
+    // These have been logged, and every client retries until their cause is gone.
+    if (!answer.contains(lag::is_stalled) &&
+        !refusals_.has(identity_of(text(dict, "process-uuid")), error))
       log_.warning("client {} from {} is not accepted: {}", text(dict, "process-uuid"),
                    connection.peer().text, describe(error));
     reply.op_ret = -1;
@@ -162,8 +152,6 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   SessionLink::attach(connection, *session);
   throttle_.peer_of(*session->client).host = connection.peer().host;
   read_description(dict, *session);
-  read_generation_keys(dict, *session);
-  if (dict.get_int(sync_keys::counts_writes) == 1) session->write_count = 0;
   read_lag_keys(dict, connection, *session);
   const OptionMap judged_by = raw_options_;
   const bool is_allowed = authorize(connection, *session, auth_name(*brick));
@@ -172,6 +160,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     return admitted ? raise(Errno::acces, "Authentication failed") : admitted;
   }
+  TRY_VOID(check_release(connection, dict, *session));
   TRY_VOID(await_new_replicas(dict));
   if (Result<Void> placed = check_place(*session); !placed) {
     answer.set_int(handshake_keys::is_misplaced, 1);
@@ -182,11 +171,10 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     answer.set_int(lag::is_stalled, 1);
     return raise(Errno::again, "the brick's disk is stalled");
   }
-  if (is_older_client(*session)) added_replicas_.load_and_store(*brick);
+  if (has_unknown_graph(*session)) added_replicas_.load_and_store(*brick);
   TRY_VOID(find_or_heal_subdir(*session));
   // A handshake that the client has abandoned must not fence its next one.
   if (!connection.is_open()) return raise(Errno::notconn, "the connection was lost meanwhile");
-  session->identity = identity_of(session->client->uid());
   TRY_VOID(fence(connection, session->identity));
   session->mount_epoch = {text(dict, mount_keys::token.text),
                           dict.get_int(mount_keys::epoch).value_or(0)};
@@ -204,10 +192,9 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
             connection.peer().text, session->version, brick->name());
   post_client_event("CLIENT_CONNECT", connection, *session);
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
-  announce_extensions(answer);
-  if (session->accepts_lag_notices) answer.set_int(lag::notices, 1);
+  peer_level::add_to_reply(dict, answer);
+  refusals_.forget(session->identity);
   session->is_reopening = dict.get_int(handshake_keys::reopens) == 1;
-  if (session->is_reopening) answer.set_int(handshake_keys::reopens, 1);
   describe_generation(answer);
   if (dict.get_int(request_log::token) == 1) offer_request_log(*session, answer);
   if (!boot_id_.empty()) answer.set_text(handshake_keys::boot_id, boot_id_);
@@ -220,6 +207,35 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   stall_watch_.greet(connection);
   if (dict.contains(lag::heal_due)) stall_watch_.wake_heal_daemons();
   return Void{};
+}
+
+/// Sets the session's kind.
+Result<Void> Server::check_release(const Connection& connection, const Dict& dict,
+                                   Session& session) {
+  const std::optional<PeerKind> kind = peer_level::kind_of_client(dict);
+  const Error refusal = earlier_release(connection);
+  if (!kind || refusals_.has(session.identity, refusal))
+    return std::unexpected(refuse(session, RefusedClient::Cause::old_release, refusal));
+  session.kind = *kind;
+  if (is_ashlar(session.kind)) session.write_count = 0;
+  return Void{};
+}
+
+Error Server::expel_earlier_release(Connection& connection, const Session& session) {
+  Error error = refuse(session, RefusedClient::Cause::old_release, earlier_release(connection));
+  connection.close(error);
+  return error;
+}
+
+/// Logs and remembers the refusal, and returns it.
+Error Server::refuse(const Session& session, RefusedClient::Cause cause, Error error) {
+  RefusedClient client{.cause = cause,
+                       .uid = std::string(session.client->uid()),
+                       .process = session.process_name,
+                       .reason = error.detail};
+  if (refusals_.record(session.identity, std::move(client), lane().now()))
+    log_.error("client {} is refused: {}", session.client->uid(), error.detail);
+  return error;
 }
 
 void Server::offer_request_log(Session& session, Dict& answer) {

@@ -346,8 +346,7 @@ void Server::report_retired_source(const Inode& file) {
   event.xdata.set_int(retired_source::key, 1);
   rpc_->for_each([&](Connection& connection) {
     const auto* session = connection.state<Session>();
-    const bool is_ashlar = session && session->knows_translator_pid;
-    if (is_ashlar && !session->is_lost && session->fds.has_open(file))
+    if (session && is_ashlar(session->kind) && !session->is_lost && session->fds.has_open(file))
       connection.post_message(msg::programs::callback, msg::cache_invalidation, body_of(event));
   });
 }

@@ -20,6 +20,7 @@
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/lead/lead.h"
 #include "xlators/protocol/server/options.h"
+#include "xlators/protocol/server/refusals.h"
 #include "xlators/protocol/server/relay/relay.h"
 #include "xlators/protocol/server/request_log.h"
 #include "xlators/protocol/server/seal.h"
@@ -63,6 +64,7 @@ class HandshakeProgram final : public Program {
 ///          except for those with lock_keys::keep.
 class Server final : public Xlator,
                      public ClientSource,
+                     public RefusalSource,
                      public admission::Enforcer,
                      public path_heal::Requester {
  public:
@@ -76,6 +78,9 @@ class Server final : public Xlator,
   void notify(Xlator& from, const Event& event) override;
   void dump(StateDump& out) const override;
   std::vector<ConnectedClient> connected_clients() const override;
+  std::vector<RefusedClient> refused_clients() const override {
+    return refusals_.list(lane().now());
+  }
   const admission::Rules& rules() const override { return rules_; }
   std::vector<Visitor> visitors() const override;
   void set_path_healer(Healer healer) override { heal_path_ = std::move(healer); }
@@ -93,6 +98,8 @@ class Server final : public Xlator,
 
   /// Serves one SETVOLUME. Suspends.
   msg::SetvolumeReply set_volume(Connection& connection, const Dict& dict);
+  /// Disconnects a client whose request has shown its release, and refuses its next handshakes.
+  Error expel_earlier_release(Connection& connection, const Session& session);
   /// Maps the caller's ids and groups as the options want. May suspend (group look-up).
   void map_identity(Session& session, Call& call);
   void lost(Connection& connection);
@@ -139,6 +146,8 @@ class Server final : public Xlator,
   Result<Void> listen(const Endpoint& wanted);
   Result<Void> greet(Connection& connection, const Dict& dict, Dict& answer);
   Result<Void> check_request(const Dict& dict, Xlator*& brick) const;
+  Result<Void> check_release(const Connection& connection, const Dict& dict, Session& session);
+  Error refuse(const Session& session, RefusedClient::Cause cause, Error error);
   Result<Void> open_request_log();
   void offer_request_log(Session& session, Dict& answer);
   Result<Void> check_place(const Session& session) const;
@@ -190,6 +199,7 @@ class Server final : public Xlator,
                std::bind_front(&Server::answer_partner, this)};
   std::unique_ptr<Lead> lead_;
   Seal seal_;
+  Refusals refusals_;
   Healer heal_path_;  ///< Empty unless glusterd manages the volume.
   RequestLog request_log_;
   std::string volume_id_;

@@ -9,6 +9,7 @@
 #include "core/inode.h"
 #include "core/slots.h"
 #include "protocol/brick/client_link.h"
+#include "protocol/peer_kind.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/program.h"
 #include "xlators/protocol/server/write_order.h"
@@ -88,6 +89,7 @@ struct Session final : Slot {
   ClientPtr client;
   ClientLink* link = nullptr;  ///< It is in the slots of `client`.
   Xlator* brick = nullptr;     ///< The child that the client asked for.
+  PeerKind kind = PeerKind::glusterfs;
   FdTable fds;
   InodePtr subdir;  ///< What the client sees as the root; null: the root.
   std::string subdir_path = "/";
@@ -107,14 +109,12 @@ struct Session final : Slot {
   bool was_read_only = false;       ///< For at least one of its requests.
   bool is_trusted = false;
   bool may_change_locked_objects = false;  ///< See locked_objects::key.
-  bool can_be_trusted = false;        ///< The brick has credentials with which a client can log in.
-  bool knows_translator_pid = false;  ///< See handshake_keys::translator_pid.
-  bool accepts_generation = false;    ///< See generation::accepts_notices.
-  bool accepts_lag_notices = false;   ///< See lag::notices.
-  bool repeats_its_work = false;      ///< See lag::repeats_its_work().
-  bool is_watched = false;            ///< Server::follow_client() runs.
-  bool is_contended = false;          ///< Other clients may be waiting for its locks.
-  bool has_late_changes = false;      ///< See AddedReplicas.
+  bool can_be_trusted = false;       ///< The brick has credentials with which a client can log in.
+  bool accepts_lag_notices = false;  ///< See lag::notices.
+  bool repeats_its_work = false;     ///< See lag::repeats_its_work().
+  bool is_watched = false;           ///< Server::follow_client() runs.
+  bool is_contended = false;         ///< Other clients may be waiting for its locks.
+  bool has_late_changes = false;     ///< See AddedReplicas.
   bool is_lost = false;
   std::set<std::string> known_replicas;    ///< See AddedReplicas::learn_from().
   std::optional<std::int64_t> lag_number;  ///< See lag::session.
@@ -125,7 +125,7 @@ struct Session final : Slot {
   std::size_t throttled = 0;
   std::size_t exempted = 0;  ///< The same for calls that have waited for a later message.
   WriteOrder writes;
-  /// The value of sync_keys::write_count; empty unless the client has asked for it.
+  /// The value of sync_keys::write_count; empty for a client of GlusterFS.
   std::optional<std::int64_t> write_count;
   CallInProgress* calls = nullptr;  ///< Newest first.
 };

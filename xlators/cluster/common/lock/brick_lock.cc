@@ -156,7 +156,6 @@ LockOutcome try_lock(ChildGroup& group, BrickLock& lock, ChildSet targets) {
     outcome.counted[child] = counters_in(xdata);
     if (outcome.counted[child]) group[child].supports_compound = true;
     if (xdata.contains(compound_keys::has_steps)) group[child].supports_steps = true;
-    if (xdata.contains(atomic_put::is_known)) group[child].supports_put = true;
   }
   return outcome;
 }

@@ -7,6 +7,7 @@
 
 #include "core/reached.h"
 #include "protocol/keys.h"
+#include "protocol/previous_release.h"
 #include "xlators/cluster/common/failed_change.h"
 
 namespace ashlar::cluster {
@@ -17,11 +18,10 @@ constexpr Nanos crowded_pause = std::chrono::milliseconds(100);
 
 }  // namespace
 
-void NameAgreement::set_recording(bool is_on, bool has_trash) {
-  has_trash_ = has_trash;
+void NameAgreement::set_recording(bool is_on) {
   is_recording_ = is_on;
   if (!is_on || std::exchange(group_.undecided_names, this) != nullptr) return;
-  // Until its next request, the bricks would report this client as one of an older release.
+  // Until its next request, the bricks would report this client as one of GlusterFS.
   for (const std::size_t child : nursery_.is_closing() ? ChildSet() : group_.up())
     nursery_.spawn([this, child] { (void)session_with(child); });  // a lost connection needs none
 }
@@ -53,12 +53,11 @@ Result<name_votes::Session> NameAgreement::session_with(std::size_t child) {
   const std::lock_guard lock(link.greeting);
   if (group_[child].is_up && link.connection == connection) return link.session;
   Dict abilities;
-  abilities.set_int(trash::records_key, 1);
+  abilities.set_int(previous_release::names_with_trash, 1);
   const Result<Ipc::Reply> reply = send(child, name_votes::hello_ipc, 0, std::move(abilities));
   if (connection != group_[child].session || (!reply && is_unanswered(reply.error().code)))
     return group_.raise(Errno::notconn);
   link.connection = connection;
-  link.undoes_trash = xdata_of(reply).contains(trash::records_key);
   link.session =
       name_votes::find<name_votes::Session>(xdata_of(reply)).value_or(name_votes::Session{});
   return link.session;

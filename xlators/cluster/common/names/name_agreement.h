@@ -30,8 +30,7 @@ class NameAgreement final : public UndecidedNames {
   /// Sets whether the bricks record the changes of this client. Each quorum of such a change must
   /// be a quorum by the Rules. A client that has once recorded changes keeps deciding those that it
   /// meets, because the bricks expect that of its connections.
-  /// has_trash  the bricks must also be able to roll back a move to their trash
-  void set_recording(bool is_on, bool has_trash);
+  void set_recording(bool is_on);
   /// Makes this process decide and remove the records that other clients have left behind.
   void start_collecting();
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
@@ -52,7 +51,6 @@ class NameAgreement final : public UndecidedNames {
     name_votes::Session session;   ///< Zero if the brick keeps no records.
     std::vector<name_votes::Decision> unsent;
     bool is_read_only = false;  ///< The brick has denied the last proposal.
-    bool undoes_trash = false;  ///< See trash::records_key.
   };
   /// An own change whose outcome the bricks have yet to confirm.
   struct Ended {
@@ -92,7 +90,7 @@ class NameAgreement final : public UndecidedNames {
   std::array<Link, children_max> links_;
   std::set<name_votes::ChangeId> settling_;
   Condition changed_;
-  bool is_recording_ = false, has_trash_ = false;
+  bool is_recording_ = false;
   Condition collection_due_;
   bool is_collection_due_ = false;
 

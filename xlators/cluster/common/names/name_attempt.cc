@@ -20,7 +20,6 @@ NameAttempt::NameAttempt(NameAgreement& agreement, ChildSet targets, Dict& xdata
     // A child that is lost here has no session in the change, and so rejects it.
     const Result<name_votes::Session> session = agreement.session_with(child);
     if (session && session->log == 0) return;
-    if (session && agreement.has_trash_ && !agreement.links_.at(child).undoes_trash) return;
     if (session && group_[child].session == connections_.at(child)) sessions[child] = *session;
   }
   // The higher ID prevails in a conflict, so the upper five bits favor a change that has given way.

@@ -64,7 +64,7 @@ void Lead::record_failure(const Error& error) {
   link_error_ = error;
   if (error == Errno::nosys) {
     if (standing_.mark().is_paired || is_new)
-      log_.info("the other brick of the set runs an earlier release, so either may serve alone");
+      log_.info("the other brick of the set runs GlusterFS, so either may serve alone");
     standing_.unpair();
   } else if (is_new && !is_in_contact()) {
     log_.warning("cannot reach {}:{}, the other brick of the set: {}", partner_->brick.host,

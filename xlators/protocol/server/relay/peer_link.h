@@ -40,7 +40,7 @@ class PeerLink {
   struct Watcher {
     std::function<void()> connected;
     /// The error is connrefused if the host says that the brick is not running, and nosys if
-    /// the brick runs a release without this program.
+    /// the brick runs GlusterFS.
     std::function<void(const Error&)> failed;
   };
 
@@ -56,7 +56,7 @@ class PeerLink {
   /// cost    1 round trip
   Result<Payload> fetch(const PartId& id);
   /// Calls relay_notice or relay_blame. Suspends.
-  /// errors  notconn · timedout · nosys: the brick runs an earlier release · the brick's
+  /// errors  notconn · timedout · nosys: the brick runs GlusterFS · the brick's
   Result<std::string> ask(std::uint32_t procedure, std::string message, Nanos timeout);
 
   bool is_connected() const { return rpc_.connection() && rpc_.connection()->is_open(); }

@@ -335,23 +335,6 @@ TEST_P(AtomicNamesTest, ABrickThatFailsToKeepAFileLeavesItsNameInTheTrashFree) {
   });
 }
 
-TEST_P(AtomicNamesTest, ABrickThatCannotUndoAMoveToTheTrashIsAskedForNoRecord) {
-  volume.options["features.trash"] = "on";
-  run_with_files([&](App& a, App&) {
-    int recorded = 0;
-    tap(a, 1).on_request = [&](std::string_view, Dict& xdata) {
-      recorded += xdata.contains(name_votes::change_key);
-    };
-    a.send(replacement(a));
-    EXPECT_EQ(recorded, 1);
-    tap(a, 0).on_reply = [](std::string_view, Dict& xdata) { xdata.erase(trash::records_key); };
-    restart_bricks();
-    a.send(Unlink{.loc = entry(a, "d/old")});
-    EXPECT_EQ(recorded, 1);
-    tap(a, 1).on_request = {};
-  });
-}
-
 TEST_P(AtomicNamesTest, ARolledBackDirectoryHasItsOwnerModeAndXattrs) {
   run_with_files([&](App& a, App& b) {
     const Loc directory = Loc::of(a.mkdir(a.name("d/empty")));

@@ -182,25 +182,6 @@ TEST_P(AttachedAcquireTest, AStaleReplicaIsNotListed) {
   });
 }
 
-TEST_P(AttachedAcquireTest, AnEarlierBrickMakesTheClientSendSeparateRequests) {
-  share("2x3", [&](App& holder, App& other) {
-    tap(holder, 4).on_reply = [](std::string_view, Dict& xdata) {
-      xdata.erase(delegation::attached::accepted_key);
-    };
-    tap(holder, 4).on_request = [](std::string_view fop, Dict& xdata) {
-      EXPECT_TRUE(fop == "lease" || !xdata.contains(delegation::id_key)) << fop;
-    };
-    this_fiber::sleep_for(5s);
-    const Requests listing = requests_of(holder, [&] { EXPECT_EQ(holder.names("d"), five); });
-    EXPECT_EQ(listing.of("lease"), 6u);
-    EXPECT_TRUE(is_cached(holder, "d"));
-    for (const char* name : {"a", "b", "c"}) holder.mkdir(holder.name(name));
-    EXPECT_TRUE(is_cached(holder, "c"));
-    other.create(other.name("c/f"), "x");
-    EXPECT_EQ(holder.names("c"), Names{"f"});
-  });
-}
-
 TEST_P(AttachedAcquireTest, TheClientsOwnChangeDuringTheListingIsNotLost) {
   share("2x3", [&](App& holder, App& other) {
     for (int step = 0; step < 8; ++step) {

@@ -1,12 +1,12 @@
 // Which requests with the pid of a no-root-squash mount a brick treats as internal.
-#include "xlators/protocol/server/older_clients.h"
+#include "xlators/protocol/server/glusterfs_clients.h"
 
 #include <gtest/gtest.h>
 
 namespace ashlar::server {
 namespace {
 
-class OlderClients : public testing::Test {
+class GlusterfsClients : public testing::Test {
  protected:
   template <class F>
   bool is_internal(const F& op, bool is_housekeeping) const {
@@ -19,18 +19,18 @@ class OlderClients : public testing::Test {
   Session session;
 };
 
-TEST_F(OlderClients, RepairsAreInternal) {
+TEST_F(GlusterfsClients, RepairsAreInternal) {
   EXPECT_TRUE(is_internal(Mkdir{}, true));
   EXPECT_TRUE(is_internal(Mknod{}, true));
   Mknod linkto;
   linkto.xdata.set_int(keys::internal_fop, 1);
   linkto.xdata.set_text(keys::dht_linkto, "elsewhere");
   EXPECT_TRUE(is_internal(linkto, false));
-  session.knows_translator_pid = true;
+  session.kind = PeerKind::previous;
   EXPECT_FALSE(is_internal(linkto, true));
 }
 
-TEST_F(OlderClients, RequestsOfApplicationsAndTheirShardsAreNot) {
+TEST_F(GlusterfsClients, RequestsOfApplicationsAndTheirShardsAreNot) {
   EXPECT_FALSE(is_internal(Mkdir{}, false));
   EXPECT_FALSE(is_internal(Mknod{}, false));
   EXPECT_FALSE(is_internal(Write{}, true));
@@ -40,7 +40,7 @@ TEST_F(OlderClients, RequestsOfApplicationsAndTheirShardsAreNot) {
   EXPECT_FALSE(is_internal(Unlink{.xdata = shard.xdata}, true));
 }
 
-TEST_F(OlderClients, TheRecycleDaemonIsInternal) {
+TEST_F(GlusterfsClients, TheRecycleDaemonIsInternal) {
   session.process_name = recycle::daemon_name;
   EXPECT_TRUE(is_internal(Unlink{}, true));
 }

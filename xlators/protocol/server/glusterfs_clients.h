@@ -1,6 +1,6 @@
-// Recognizes the internal requests of clients that do not know pids::translator.
+// Recognizes the internal requests of GlusterFS's clients, which do not know pids::translator.
 //
-// GlusterFS and earlier releases send these requests with pids::no_root_squash, which is also the
+// They send these requests with pids::no_root_squash, which is also the
 // pid of every application on a mount with that option. So the brick decides by the request: it
 // accepts only those that no application can cause to change a file's data, names or attributes.
 #pragma once
@@ -29,10 +29,10 @@ bool is_repair(const Call& call, const F& op) {
   }
 }
 
-/// Gives an older client's internal request the pid that a current client would send.
+/// Gives an internal request of GlusterFS the pid that a client of Ashlar would send.
 template <class F>
 void translate_pid(const Session& session, Call& call, const F& op) {
-  if (session.knows_translator_pid || call.pid != pids::no_root_squash) return;
+  if (is_ashlar(session.kind) || call.pid != pids::no_root_squash) return;
   if (session.process_name == recycle::daemon_name || is_repair(call, op))
     call.pid = pids::translator;
 }
