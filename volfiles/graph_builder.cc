@@ -94,6 +94,10 @@ std::string leaf_name(const Volume& volume, const Brick& brick) {
   return prefix + "-client-" + std::to_string(brick.id);
 }
 
+std::string id_of(const Volume& volume, const Brick& brick) {
+  return leaf_name(volume, brick) + (brick.node.is_null() ? "" : '@' + brick.node.text());
+}
+
 std::string thin_arbiter_name(const Volume& volume, std::span<const Brick> set) {
   const std::string& prefix = volume.leaf_prefix.empty() ? volume.name : volume.leaf_prefix;
   return prefix + "-ta-" + std::to_string(set.back().id + 1);

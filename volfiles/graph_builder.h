@@ -70,6 +70,8 @@ class GraphBuilder {
 
 /// `VOLUME-client-N`.
 std::string leaf_name(const Volume& volume, const Brick& brick);
+/// The value of ashlar.brick-id. Its node tells a brick from the one that it has replaced.
+std::string id_of(const Volume& volume, const Brick& brick);
 /// `VOLUME-ta-N`, where N follows the number of the last brick of `set`. GlusterFS numbers the
 /// sets' thin arbiters that way, but stores only the first.
 std::string thin_arbiter_name(const Volume& volume, std::span<const Brick> set);

@@ -132,12 +132,14 @@ std::vector<std::string> add_sets(GraphBuilder& graph, const LeafStyle& style,
   for (std::size_t i = 0; i < groups.size(); ++i) {
     for (const Brick& brick : groups[i]) {
       members[i].push_back(leaf_name(volume, brick));
-      add_leaf(graph, members[i].back(), brick.host, brick.path, style);
+      add_leaf(graph, members[i].back(), brick.host, brick.path, style)
+          .set("ashlar.brick-id", id_of(volume, brick));
     }
     if (has_thin_arbiters) {
       const Brick& thin_arbiter = volume.thin_arbiters.front();
       members[i].push_back(thin_arbiter_name(volume, groups[i]));
-      add_leaf(graph, members[i].back(), thin_arbiter.host, thin_arbiter.path, style);
+      add_leaf(graph, members[i].back(), thin_arbiter.host, thin_arbiter.path, style)
+          .set("ashlar.brick-id", "thin-arbiter");
     }
   }
 

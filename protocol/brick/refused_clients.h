@@ -8,7 +8,7 @@
 namespace ashlar {
 
 struct RefusedClient {
-  enum class Cause : std::uint8_t { old_release };
+  enum class Cause : std::uint8_t { old_release, wrong_brick };
 
   Cause cause = Cause::old_release;
   std::string uid;      ///< See Client.

@@ -18,7 +18,11 @@ ASHLAR_KEY(handshake_keys, boot_id, "ashlar.boot-id", text, reply, neutral)
 /// has reopened them and reclaimed their locks.
 ASHLAR_KEY(handshake_keys, reopens, "ashlar.reopens", flag, request, neutral)
 
-// The key with which a brick checks the volfile of a client (docs/internals/generations.md).
+// The keys with which a brick checks the volfile of a client (docs/internals/generations.md).
+
+/// An option of protocol/server and of protocol/client, which sends it in SETVOLUME: the brick that
+/// is meant. A brick that logs in to another one sends it too. See protocol/brick/brick_id.h.
+ASHLAR_KEY(handshake_keys, brick_id, "ashlar.brick-id", text, request, neutral)
 
 /// An option of protocol/server and of protocol/client, which sends it in SETVOLUME: the
 /// translators above the brick, as text.

@@ -218,8 +218,13 @@ Result<std::unique_ptr<Listener>> SimNetwork::listen(std::string name) {
   return std::make_unique<SimListener>(*this, std::move(name));
 }
 
-Result<std::unique_ptr<Transport>> SimNetwork::connect(const std::string& name) {
-  const std::string host = name.substr(0, name.find('@'));
+Result<std::unique_ptr<Transport>> SimNetwork::connect(const std::string& wanted) {
+  std::string host = wanted.substr(0, wanted.find('@')), name = wanted;
+  if (const auto wrong = wrong_hosts_.find(wrong_hosts_.contains(wanted) ? wanted : host);
+      wrong != wrong_hosts_.end()) {
+    name.replace(0, host.size(), wrong->second);
+    host = wrong->second;
+  }
   const auto found = listeners_.find(host);
   if (found == listeners_.end() || refused_.contains(name) || refused_.contains(host))
     return fail(Errno::connrefused, "sim", "nobody listens at sim:" + name);
@@ -242,6 +247,13 @@ void SimNetwork::refuse(const std::string& name, bool refuses) {
     refused_.insert(name);
   else
     refused_.erase(name);
+}
+
+void SimNetwork::misdirect(const std::string& name, const std::string& host) {
+  if (host.empty())
+    wrong_hosts_.erase(name);
+  else
+    wrong_hosts_[name] = host;
 }
 
 void SimNetwork::black_hole(std::string_view name, bool swallows) {

@@ -42,14 +42,17 @@ class SimNetwork {
 
   /// errors  addrinuse
   Result<std::unique_ptr<Listener>> listen(std::string name);
-  /// Connects to the listener `name`. The form "name@who" labels the connection for the functions
+  /// Connects to the listener `wanted`. The form "name@who" labels the connection for the functions
   /// below.
   /// errors  connrefused: there is no such listener, or refuse() is in effect
-  Result<std::unique_ptr<Transport>> connect(const std::string& name);
+  Result<std::unique_ptr<Transport>> connect(const std::string& wanted);
   /// Breaks every connection that was made to `name`, "name@who" included.
   void cut(std::string_view name);
   /// While `refuses`, no connection can be made to `name`; with "name@who" only those of `who`.
   void refuse(const std::string& name, bool refuses);
+  /// New connections to `name` reach the listener `host` instead, and count as connections to that.
+  /// With "name@who" only those of `who` do. An empty `host` ends this.
+  void misdirect(const std::string& name, const std::string& host);
   /// While `swallows`, what is sent on connections to `name`, either way, never arrives.
   void black_hole(std::string_view name, bool swallows);
   /// Each connection to `name`, including later ones, delivers this many bytes a second in each
@@ -73,6 +76,7 @@ class SimNetwork {
   std::map<std::string, SimListener*, std::less<>> listeners_;
   std::vector<std::weak_ptr<SimLink>> links_;
   std::set<std::string> refused_;
+  std::map<std::string, std::string> wrong_hosts_;
   std::map<std::string, std::size_t> rates_;
   std::uint16_t next_port_ = 49151;
 };

@@ -40,6 +40,8 @@ test('cluster-sim-appends', cluster_sim, timeout: 300,
 test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
   args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'the outdated server boots first',
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
+test('cluster-sim-addresses', cluster_sim, timeout: 300,
+  args: ['--volume', 'disperse3,addresses', '--seeds', '1-2', '--expect', 'a brick refuses a connection that is meant for another'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,

@@ -67,6 +67,7 @@ class ModelHistory {
     if (shape_.has_vote() && !shape_.has_disk_faults() && draw(3) == 0) boot_in_any_order();
     if (shape_.has_delegations() && shape_.has_disk_faults() && shape_.replica > 2 && draw(2) == 0)
       work_unverified();
+    if (shape_.has_wrong_addresses) exchange_addresses();
     VolumeChecker checker(cluster_);
     if (shape_.has_check) {
       if (!cluster_.may_be_behind) checker.check_in_calm([this] { work(few_bursts); });
@@ -221,6 +222,39 @@ class ModelHistory {
     }
     trace_.add(Trace::fault, "* server {} boots", 1 - first);
     on_server(1 - first, &Cluster::start_brick);
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+  }
+
+  /// Two servers get each other's address, or one client resolves their names the wrong way round.
+  /// Two replicas that cannot reach each other would both lead, so they have only the second fault.
+  void exchange_addresses() {
+    work(few_bursts);
+    if (!settle(cluster_)) return;
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    const std::vector<std::size_t> bricks = cluster_.volume().bricks();
+    const std::size_t first = draw(bricks.size());
+    const std::array pair = {bricks[first],
+                             bricks[(first + 1 + draw(bricks.size() - 1)) % bricks.size()]};
+    const std::string whom =
+        shape_.has_lead() || draw(2) == 0 ? "@" + cluster_.client(0)->name : "";
+    const auto lead_to = [&](std::size_t meant, const std::string& host) {
+      cluster_.network.misdirect(Cluster::host(meant) + whom, host);
+      cluster_.network.cut(Cluster::host(meant) + whom);
+    };
+    trace_.add(Trace::fault, "* servers {} have each other's address{}", fmt::join(pair, " and "),
+               whom);
+    lead_to(pair[0], Cluster::host(pair[1]));
+    lead_to(pair[1], Cluster::host(pair[0]));
+    this_fiber::sleep_for(5s);
+    work(few_bursts);
+    trace_.add(Trace::fault, "* the addresses are right again");
+    for (const std::size_t brick : pair) lead_to(brick, "");
+    this_fiber::sleep_for(5s);
+    // The daemon may have lost no connection, and would then heal only after its timeout.
+    for (const std::size_t brick : bricks)
+      cluster_.network.cut(Cluster::link(*cluster_.daemon(), brick));
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
   }
 

@@ -120,6 +120,10 @@ constexpr std::array features = {
             [](const Shape& shape) { return !shape.has_write_delegations; }},
     Feature{"turns", &Shape::has_shared_file, 10,
             [](const Shape& shape) { return uses_model(shape) && shape.has_redundancy(); }},
+    Feature{"addresses", &Shape::has_wrong_addresses, 10,
+            [](const Shape& shape) {
+              return uses_model(shape) && !shape.has_disk_faults() && shape.has_redundancy();
+            }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

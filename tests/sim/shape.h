@@ -73,6 +73,7 @@ struct Shape {
   bool is_unprivileged = false;  ///< Applications do not run as root. The root is as /tmp.
 
   // Further faults.
+  bool has_wrong_addresses = false;  ///< Two servers get each other's address for a while.
   bool has_delays = false;  ///< Processes pause, and links and disks are slow. No call may fail.
   bool has_slow_member = false;  ///< One disk or client stays slow, and shares names with others.
   bool has_crowds = false;       ///< Hundreds of requests are in flight, beyond the bricks' limit.

@@ -278,7 +278,7 @@ TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {
       ASSERT_NE(ours, files.end()) << entry.path();
       std::string text = ours->second;
       for (const char* own : {"    option ashlar.generation ", "    option ashlar.place ",
-                              "    option ashlar.replicas "})
+                              "    option ashlar.replicas ", "    option ashlar.brick-id "})
         for (std::size_t at = 0; (at = text.find(own)) != text.npos;)
           text.erase(at, text.find('\n', at) + 1 - at);
       EXPECT_EQ(text, text_of(entry.path())) << entry.path();

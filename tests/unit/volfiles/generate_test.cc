@@ -153,7 +153,8 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
       return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
              option.key == "ashlar.generation" || option.key == "ashlar.replicas" ||
              option.key == "ashlar.place" || option.key == "ashlar.lead" ||
-             option.key == "ashlar.pair-id" || option.key.starts_with("ashlar.partner");
+             option.key == "ashlar.brick-id" || option.key == "ashlar.pair-id" ||
+             option.key.starts_with("ashlar.partner");
     });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);

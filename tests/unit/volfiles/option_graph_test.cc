@@ -201,8 +201,8 @@ TEST_P(OptionSample, IsWhatTheCommandLeadsTo) {
       return option.key == "ashlar.relay-peers" || option.key == "ashlar.generation" ||
              option.key == "ashlar.brick-count" || option.key == "ashlar.place" ||
              option.key == "ashlar.replicas" || option.key == "ashlar.trash" ||
-             option.key == "ashlar.lead" || option.key == "ashlar.pair-id" ||
-             option.key.starts_with("ashlar.partner");
+             option.key == "ashlar.lead" || option.key == "ashlar.brick-id" ||
+             option.key == "ashlar.pair-id" || option.key.starts_with("ashlar.partner");
     });
   const Result<Volfile> expected = parse_volfile(recorded::text(file), file.string());
   ASSERT_TRUE(expected);

@@ -4,6 +4,7 @@
 
 #include "core/graph_walk.h"
 #include "core/process.h"
+#include "protocol/brick/brick_id.h"
 #include "protocol/cluster/generation.h"
 #include "protocol/peer_level.h"
 #include "rpc/shm/link.h"
@@ -99,6 +100,7 @@ Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
   tls_ = tls;
   const bool elsewhere = changed.remote_host != options_.remote_host ||
                          changed.remote_subvolume != options_.remote_subvolume ||
+                         !brick_id::may_be_same(changed.brick_id, options_.brick_id) ||
                          changed.remote_port != options_.remote_port ||
                          changed.transport_type != options_.transport_type;
   if (options_.is_switching) volfile_due_ = lane().now() + generation::grace;
@@ -376,6 +378,7 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
     if (dict.contains(handshake_keys::is_misplaced)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
     if (admission::is_refusal(code)) return std::unexpected(refused(code));
+    if (code == Errno::nxio) return fail(code, unfit_brick, text);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }
   const std::string volume_id(dict.get_text("volume-id").value_or(""));

@@ -14,6 +14,7 @@ struct Options {
   std::string remote_host;
   std::string other_hosts;
   std::string remote_subvolume;
+  std::string brick_id;
   std::uint16_t remote_port = 0;
   std::uint16_t management_port = 24007;
   std::string connect_path;
@@ -48,6 +49,7 @@ struct Options {
   static constexpr auto keys = std::tuple{
       key("remote-host", &Options::remote_host, "Host of the brick"),
       key("remote-subvolume", &Options::remote_subvolume, "Path of the brick on its host"),
+      key("ashlar.brick-id", &Options::brick_id, "ID of the brick; any other refuses the client"),
       key("remote-port", &Options::remote_port, "Port of the brick; 0: ask glusterd"),
       key("management-port", &Options::management_port, "Port of glusterd on the brick's host"),
       key("transport.socket.connect-path", &Options::connect_path, "Path of a unix socket")

@@ -4,7 +4,9 @@
 #include <climits>
 
 #include "core/process.h"
+#include "core/reached.h"
 #include "core/report.h"
+#include "protocol/brick/brick_id.h"
 #include "protocol/peer_level.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/session_link.h"
@@ -166,6 +168,8 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
     answer.set_int(handshake_keys::is_misplaced, 1);
     return placed;
   }
+  if (const Result<Void> meant = check_brick_id(dict); !meant)
+    return std::unexpected(refuse(*session, RefusedClient::Cause::wrong_brick, meant.error()));
   if (dict.contains(lag::may_refuse) && dict.contains(lag::heal_due)) stall_watch_.await_recovery();
   if (stall_watch_.is_stalled() && dict.get_int(lag::may_refuse) == 1) {
     answer.set_int(lag::is_stalled, 1);
@@ -318,6 +322,22 @@ bool Server::is_brick_of_volume(const Applicant& applicant) const {
           judge_certificate(raw_options_, brick, applicant) != Verdict::reject) &&
          judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
              Verdict::reject;
+}
+
+/// The bricks of a volume often have one path, so an address that leads to the wrong server would
+/// make a client read and write the data of another brick. The brick checks this, because the
+/// clients of GlusterFS also send it the options of their volfile.
+Result<Void> Server::check_brick_id(const Dict& request) const {
+  const std::string meant = text(request, handshake_keys::brick_id.text);
+  const bool is_thin_arbiter =
+      std::ranges::contains(graph().spec(), "features/thin-arbiter", &XlatorSpec::type);
+  const std::string_view own = is_thin_arbiter ? brick_id::thin_arbiter : options_.brick_id;
+  if (brick_id::may_be_same(meant, own)) return Void{};
+  reached("a brick refuses a connection that is meant for another");
+  return raise(Errno::nxio,
+               fmt::format("the address of brick {} leads to brick {}; check whether the servers "
+                           "have their usual addresses, and how their names are resolved",
+                           meant, own));
 }
 
 /// A client with another view of the volume would take other locks, record blame where heal does

@@ -45,6 +45,7 @@ struct Options {
   std::string partner, partner_name, pair_id;
   Seconds partner_timeout{lag::default_ping_timeout_s};
   std::string generation;
+  std::string brick_id;
   std::string place;
   std::string replicas;
   std::string credential;
@@ -119,6 +120,7 @@ struct Options {
       key(admission::read_only_option, &Options::are_grants_read_only,
           "Set by glusterd: no client with a credential may write"),
       key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
+      key("ashlar.brick-id", &Options::brick_id, "The ID that a connection must be meant for"),
       key("ashlar.place", &Options::place,
           "The translators that a client must have above the brick"),
       key("request-log", &Options::request_log,

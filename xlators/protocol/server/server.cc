@@ -98,7 +98,7 @@ Result<Void> Server::init() {
   inodes().set_lru_max(options_.inode_lru_limit);
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(options_.qos_rules));
   throttle_.configure(rules);
-  TRY(PeerBricks peers, parse_peer_bricks(options_.relay_peers));
+  TRY(PeerBricks peers, parse_peer_bricks(options_.relay_peers, options_.replicas));
   TRY_VOID(check_partner(options_));
   TRY(const Endpoint wanted, endpoint_from_options());
   const ConnectionOptions connection_options{
@@ -164,7 +164,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   TRY(Options changed, load_options<Options>(options, name()));
   TRY(const TlsOptions tls, load_options<TlsOptions>(options, name()));
   TRY(const std::vector<qos::Rule> rules, qos::decode_rules(changed.qos_rules));
-  TRY(PeerBricks peers, parse_peer_bricks(changed.relay_peers));
+  TRY(PeerBricks peers, parse_peer_bricks(changed.relay_peers, changed.replicas));
   TRY_VOID(check_partner(changed));
   // A node that has left its pool serves no rules any more, and that must not open the brick.
   if (!changed.admission_rules.empty()) {

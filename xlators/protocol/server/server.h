@@ -150,6 +150,8 @@ class Server final : public Xlator,
   Error refuse(const Session& session, RefusedClient::Cause cause, Error error);
   Result<Void> open_request_log();
   void offer_request_log(Session& session, Dict& answer);
+  /// errors  nxio: the peer means another brick
+  Result<Void> check_brick_id(const Dict& request) const;
   Result<Void> check_place(const Session& session) const;
   void disconnect_misplaced_clients();
   Result<Void> find_subdir(Session& session);
@@ -196,6 +198,7 @@ class Server final : public Xlator,
   Throttle throttle_{*this};
   StallWatch stall_watch_{*this, nursery_, rpc_};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this),
+               std::bind_front(&Server::check_brick_id, this),
                std::bind_front(&Server::answer_partner, this)};
   std::unique_ptr<Lead> lead_;
   Seal seal_;

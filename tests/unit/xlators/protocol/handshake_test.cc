@@ -174,5 +174,55 @@ TEST_P(HandshakeTest, AClientRefusesOnlyABrickOfAnEarlierRelease) {
   });
 }
 
+TEST_P(HandshakeTest, ABrickServesNoClientThatMeansAnother) {
+  server_options["ashlar.brick-id"] = "v-client-1@node";
+  client_options["ashlar.brick-id"] = "v-client-2@other";
+  with([&] {
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    EXPECT_EQ(count<ChildUp>(), 0);
+    EXPECT_EQ(count<ChildDown>(), 1);
+    EXPECT_EQ(count<AuthFailed>(), 0);
+    ASSERT_EQ(refused().size(), 1U);
+    EXPECT_EQ(refused().front().cause, RefusedClient::Cause::wrong_brick);
+    server_options["ashlar.brick-id"] = "v-client-2@other";
+    restart_brick();
+    this_fiber::sleep_for(std::chrono::seconds(10));
+    EXPECT_EQ(count<ChildUp>(), 1);
+  });
+}
+
+TEST_P(HandshakeTest, ABrickComparesAsMuchOfTheIdAsAClientOfGlusterfsSends) {
+  server_options["ashlar.brick-id"] = "v-client-1@node";
+  const auto meaning = [](const char* id) {
+    Dict keys;
+    keys.set_text(handshake_keys::brick_id, id);
+    return keys;
+  };
+  with([&] {
+    for (const char* id : {"", "v-client-1", "v-client-1@node"}) expect_admission(meaning(id));
+    for (const char* id : {"v-client-10", "v-client-1@replaced", "v-client-0@node", "thin-arbiter"})
+      expect_refusal(meaning(id), Errno::nxio, "leads to brick v-client-1@node");
+  });
+}
+
+TEST_P(HandshakeTest, ABrickAdmitsNoLinkThatIsMeantForAnother) {
+  server_options = {{"ashlar.brick-id", "v-client-1@node"},
+                    {"auth.login./b1.allow", "user"},
+                    {"auth.login.user.password", "secret"}};
+  with([&] {
+    for (const std::string name : {"v-client-0", "v-client-1"}) {
+      Errno error = Errno::ok;
+      server::PeerLink link(
+          lane, "link", {.host = "brick", .path = brick_path, .name = name},
+          {.username = "user", .password = "secret", .transport = {}, .sim_name = "peer"},
+          {.connected = {}, .failed = [&](const Error& failure) { error = failure.code; }});
+      this_fiber::sleep_for(std::chrono::seconds(1));
+      EXPECT_EQ(link.is_connected(), name == "v-client-1");
+      EXPECT_EQ(error, name == "v-client-1" ? Errno::ok : Errno::nxio);
+      link.stop();
+    }
+  });
+}
+
 }  // namespace
 }  // namespace ashlar

@@ -39,7 +39,7 @@ void Lead::configure(std::optional<Partner> partner) {
   if (!partner_) ticked_at_ = lane_.now();
   partner_ = std::move(partner);
   if (!partner_) standing_.unpair();
-  blame_ = partner_ ? std::make_shared<PartnerBlame>(brick_, partner_->name) : nullptr;
+  blame_ = partner_ ? std::make_shared<PartnerBlame>(brick_, partner_->brick.name) : nullptr;
   if (!keeps_link) connect();
   if (!partner_ && !stored_.is_paired && !is_running_) return;
   review_soon();

@@ -27,7 +27,6 @@ class Lead {
  public:
   struct Partner {
     PeerBrick brick;
-    std::string name;  ///< Of its protocol/client.
     std::string pair;  ///< Identifies the two bricks.
     Nanos timeout{0};  ///< The silence after which this brick goes on without the partner.
     PeerLink::Settings link;

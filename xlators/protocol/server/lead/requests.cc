@@ -35,8 +35,8 @@ void Server::configure_lead() {
   const std::int64_t timeout_s = options_.partner_timeout.count;
   lead_->configure(Lead::Partner{
       .brick = {.host = options_.partner.substr(0, colon),
-                .path = options_.partner.substr(colon + 1)},
-      .name = options_.partner_name,
+                .path = options_.partner.substr(colon + 1),
+                .name = options_.partner_name},
       .pair = options_.pair_id,
       .timeout = std::chrono::seconds(timeout_s == 0 ? lag::default_ping_timeout_s
                                                      : std::max(timeout_s, timeout_s_min)),

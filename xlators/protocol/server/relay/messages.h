@@ -13,8 +13,8 @@ namespace ashlar::server {
 
 inline constexpr msg::ProgramId relay_program{1634953330, 1};
 
-/// Takes a msg::SetvolumeRequest with the volume's user name and password, and returns a
-/// msg::CommonReply.
+/// Takes a msg::SetvolumeRequest with the volume's user name and password and with
+/// handshake_keys::brick_id, and returns a msg::CommonReply.
 inline constexpr std::uint32_t relay_login = 1;
 /// Takes a PartId, and returns an error number that is followed by the part.
 inline constexpr std::uint32_t relay_fetch = 2;

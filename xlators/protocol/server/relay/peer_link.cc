@@ -25,7 +25,8 @@ Error with_refusal_as_nosys(Error error, const Connection& connection) {
 
 }  // namespace
 
-Result<PeerBricks> parse_peer_bricks(std::string_view text) {
+Result<PeerBricks> parse_peer_bricks(std::string_view text, std::string_view names) {
+  const auto by_position = split_at(names, ',');
   PeerBricks peers;
   for (const std::string_view entry : split_at(text, ',')) {
     const std::size_t equals = entry.find('='), colon = entry.find(":/");
@@ -38,6 +39,7 @@ Result<PeerBricks> parse_peer_bricks(std::string_view text) {
                               entry, relay::positions_max));
     peers[position] = {.host = std::string(entry.substr(equals + 1, colon - equals - 1)),
                        .path = std::string(entry.substr(colon + 1))};
+    if (position < by_position.size()) peers[position].name = by_position[position];
   }
   return peers;
 }
@@ -110,6 +112,7 @@ Result<Void> PeerLink::log_in(Connection& connection) {
   msg::SetvolumeRequest request;
   request.dict.dict.set_text(DictKey("username"), settings_.username);
   request.dict.dict.set_text(DictKey("password"), settings_.password);
+  request.dict.dict.set_text(handshake_keys::brick_id, peer_.name);
   if (connection.benefits_from_checksums()) {
     request.dict.dict.set_int(handshake_keys::record_checksums, 1);
     connection.accept_checksums();
@@ -117,6 +120,11 @@ Result<Void> PeerLink::log_in(Connection& connection) {
   const Result<msg::CommonReply> reply = connection.ask<msg::CommonReply>(
       relay_program, relay_login, request, lane_.now() + login_time);
   if (!reply) return std::unexpected(with_refusal_as_nosys(reply.error(), connection));
+  if (reply->op_ret < 0 && reply->op_errno == ENXIO) {
+    last_port_ = 0;
+    return fail(Errno::nxio, "server",
+                std::string(reply->xdata.dict.get_text("ERROR").value_or("")));
+  }
   if (reply->op_ret < 0)
     return fail(Errno::acces, "server",
                 "it refuses this brick; check auth.reject and auth.ssl-allow");

@@ -16,14 +16,16 @@ namespace ashlar::server {
 
 struct PeerBrick {
   std::string host, path;
+  std::string name = {};  ///< In client graphs; empty if it is unknown.
   friend bool operator==(const PeerBrick&, const PeerBrick&) = default;
 };
 /// By position in the replica set.
 using PeerBricks = std::map<std::size_t, PeerBrick>;
 
 /// Parses the option ashlar.relay-peers, a list of POSITION=HOST:PATH that commas separate.
+/// names   the option ashlar.replicas, which has the name for each position
 /// errors  inval
-Result<PeerBricks> parse_peer_bricks(std::string_view text);
+Result<PeerBricks> parse_peer_bricks(std::string_view text, std::string_view names);
 
 /// Connects when it is constructed, and again whenever the connection is lost. Each attempt asks
 /// the peer's glusterd for the brick's port.

@@ -22,12 +22,14 @@ Payload zeros_of_size(std::size_t size) {
 
 }  // namespace
 
-Relay::Relay(Lane& lane, std::string name, BrickCheck is_brick, LeadHandler answer_partner)
+Relay::Relay(Lane& lane, std::string name, BrickCheck is_brick, IdCheck check_id,
+             LeadHandler answer_partner)
     : Program(relay_program, "Ashlar Relay"),
       lane_(lane),
       name_(std::move(name)),
       log_(name_),
       is_brick_(std::move(is_brick)),
+      check_id_(std::move(check_id)),
       answer_partner_(std::move(answer_partner)),
       parts_(lane) {}
 
@@ -135,6 +137,12 @@ void Relay::serve_login(IncomingCall& call) {
     log_.warning("{} may not fetch relayed data: it is not admitted as a brick of this volume",
                  connection.peer().text);
     return call.reply_message(msg::CommonReply{.op_ret = -1, .op_errno = EACCES});
+  }
+  if (const Result<Void> meant = check_id_(dict); !meant) {
+    msg::CommonReply refusal{.op_ret = -1,
+                             .op_errno = static_cast<std::int32_t>(meant.error().code)};
+    refusal.xdata.dict.set_text(DictKey("ERROR"), meant.error().detail);
+    return call.reply_message(refusal);
   }
   connection_ended(connection);  // a second login replaces the first
   admitted_.push_back({ConnectionPtr(&connection), std::move(applicant)});

@@ -26,11 +26,14 @@ class Relay final : public Program {
   };
   /// Whether the applicant has the volume's credentials and no auth option rejects it. May suspend.
   using BrickCheck = std::function<bool(const Applicant&)>;
+  /// Fails if the login is meant for another brick.
+  using IdCheck = std::function<Result<Void>(const Dict& login)>;
   /// Serves relay_notice and relay_blame. May suspend.
   using LeadHandler =
       std::function<Result<std::string>(Connection&, std::uint32_t procedure, std::string_view)>;
 
-  Relay(Lane& lane, std::string name, BrickCheck is_brick, LeadHandler answer_partner);
+  Relay(Lane& lane, std::string name, BrickCheck is_brick, IdCheck check_id,
+        LeadHandler answer_partner);
 
   /// Keeps the links that the new settings do not affect.
   void configure(Settings settings);
@@ -68,6 +71,7 @@ class Relay final : public Program {
   const std::string name_;
   const Log log_;
   const BrickCheck is_brick_;
+  const IdCheck check_id_;
   const LeadHandler answer_partner_;
   Settings settings_;
   std::map<std::size_t, LinkPtr> links_;  ///< By position; made on first use.
