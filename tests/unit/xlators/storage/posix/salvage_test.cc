@@ -33,7 +33,8 @@ class SalvageTest : public PosixTest {
   std::string kept() {
     const salvage::Reply reply = ask({}).value();
     std::string letters;
-    for (const salvage::Copy& copy : reply.copies) letters += copy.path.back();
+    for (const salvage::Copy& copy : reply.copies)
+      letters += copy.path.empty() ? '?' : copy.path.back();  // the copy is being freed
     std::ranges::sort(letters);
     return letters;
   }
