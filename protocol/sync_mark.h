@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/encoding/big_endian.h"
+
 namespace ashlar {
 
 /// A state of a file's data that was durable on all bricks that took part.
@@ -39,9 +41,14 @@ struct SyncMark {
   std::optional<WriteStamp> stamp = {};
   /// The bricks that took no part in the last write or sync; see disperse_keys::left_behind.
   std::optional<std::uint64_t> left_behind = {};
+  /// Of the bytes beyond `base`, the version and the size. Empty if a write has replaced bytes of
+  /// the base. See xlators/storage/posix/fragments/tail_checksum.h.
+  std::optional<std::uint32_t> tail_checksum = {};
+  /// The brick has lost its cache since `stamp`, and has then found that the checksum matches.
+  bool is_intact = false;
 
-  // Release 0.4.0 and earlier know no stamp, and judge a fragment by these. They stand beside the
-  // stamp for the sake of a downgrade. A mark with neither says that the fragment is on the disk.
+  // The marks of release 0.4.0 and earlier have these in place of a stamp, and those of 0.5.0 have
+  // both. A mark with neither says that the fragment is on the disk.
   /// The brick's recovery_keys::token at the first write after `base`; 0 if it was verified.
   std::uint64_t token = 0;
   /// By the brick's clock, the writes after `base` began at the first time. A checkpoint that began
@@ -65,7 +72,9 @@ enum Flag : std::uint16_t {
   is_rolled_back = 16,
   has_left_behind = 64,
   has_stamp = 128,
-  has_earlier_writes = 256
+  has_earlier_writes = 256,
+  has_tail_checksum = 512,
+  is_intact = 1024
 };
 
 inline void put(std::string& out, std::uint64_t number) {
@@ -116,7 +125,9 @@ inline std::string SyncMark::encode() const {
                flag(is_rolled_back && synced, format::is_rolled_back) |
                flag(left_behind.has_value(), format::has_left_behind) |
                flag(stamp.has_value(), format::has_stamp) |
-               flag(stamp && stamp->has_earlier_writes, format::has_earlier_writes));
+               flag(stamp && stamp->has_earlier_writes, format::has_earlier_writes) |
+               flag(tail_checksum.has_value(), format::has_tail_checksum) |
+               flag(is_intact, format::is_intact));
   for (const std::uint64_t number : {token, first_write_s, last_write_s - first_write_s})
     format::put(out, number);
   if (base) out += base->encode();
@@ -125,6 +136,7 @@ inline std::string SyncMark::encode() const {
   if (left_behind) format::put(out, *left_behind);
   if (stamp) format::put(out, stamp->generation);
   if (stamp) format::put(out, stamp->epoch);
+  if (tail_checksum) out += to_big_endian(*tail_checksum, sizeof *tail_checksum);
   return out;
 }
 
@@ -138,8 +150,13 @@ inline SyncMark SyncMark::decode(std::string_view bytes) {
       ((flags & format::has_base) == 0 || format::take(bytes, mark.base.emplace())) &&
       ((flags & format::is_synced) == 0 || format::take(bytes, mark.synced.emplace())) &&
       ((flags & format::has_left_behind) == 0 || format::take(bytes, mark.left_behind.emplace())) &&
-      ((flags & format::has_stamp) == 0 || format::take(bytes, mark.stamp.emplace()));
+      ((flags & format::has_stamp) == 0 || format::take(bytes, mark.stamp.emplace())) &&
+      ((flags & format::has_tail_checksum) == 0 || bytes.size() >= sizeof(std::uint32_t));
   if (!is_valid) return {.base = {}, .synced = {}, .has_failed = true};
+  if ((flags & format::has_tail_checksum) != 0)
+    mark.tail_checksum =
+        static_cast<std::uint32_t>(from_big_endian(bytes.substr(0, sizeof(std::uint32_t))));
+  mark.is_intact = (flags & format::is_intact) != 0;
   if (mark.stamp) mark.stamp->has_earlier_writes = (flags & format::has_earlier_writes) != 0;
   mark.last_write_s += mark.first_write_s;
   mark.has_failed = (flags & format::has_failed) != 0;

@@ -15,8 +15,8 @@ enum class WriteState : std::uint8_t {
   fresh = 0,         ///< They are in the cache, and no checkpoint has begun since the first.
   cached = 1,        ///< At least the last one is only in the cache.
   checkpointed = 2,  ///< They are on the disk.
-  /// They are on the disk, but only since the last checkpoint before a loss. Other bricks may have
-  /// lost them in the same event.
+  /// They are on the disk, but only since the last checkpoint before a loss, or without any
+  /// checkpoint. Other bricks may have lost them in the same event.
   barely_checkpointed = 3,
   unknown = 4,  ///< The brick may have lost something, but has no record of what.
   lost = 5,     ///< They were in the cache when the brick lost it. The disk may have any of them.
@@ -50,7 +50,8 @@ inline WriteState write_state(const SyncMark& mark, const WriteEpochs& epochs) {
   if (epoch == epochs.current && !mark.stamp->has_earlier_writes) return WriteState::fresh;
   if (epoch >= epochs.first_unsynced) return WriteState::cached;
   for (const WriteEpochs::Range& range : epochs.lost) {
-    if (range.begin <= epoch && epoch < range.end) return WriteState::lost;
+    if (range.begin <= epoch && epoch < range.end)
+      return mark.is_intact ? WriteState::barely_checkpointed : WriteState::lost;
     if (epoch != 0 && epoch + 1 == range.begin) return WriteState::barely_checkpointed;
   }
   return epoch < epochs.first_known ? WriteState::unknown : WriteState::checkpointed;
@@ -66,8 +67,7 @@ inline WriteState with_undo_log(WriteState state, const SyncMark& mark,
 
 namespace disperse_keys {
 
-/// The value of `atomic_writes` in the request of a client that reads `write_state`. Other clients
-/// get a sync mark with times that lead them to the same conclusion.
+/// The value of `atomic_writes` in a request.
 inline constexpr std::int64_t reads_write_state = 2;
 /// Set in `last_targets` if the change came with the promise of `left_behind`.
 inline constexpr std::uint64_t needs_all_targets = std::uint64_t{1} << 32;

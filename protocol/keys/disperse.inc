@@ -34,7 +34,6 @@ ASHLAR_KEY(disperse_keys, sync_mark, "trusted.ec.synced", bytes, stored, neutral
 /// to which the undo log leads, the fragment's length, and the brick's time in seconds since 1970.
 ASHLAR_KEY(disperse_keys, undo_base, "ashlar.undo-base", bytes, reply, neutral)
 ASHLAR_KEY(disperse_keys, fragment_length, "ashlar.fragment-length", number, reply, neutral)
-ASHLAR_KEY(disperse_keys, brick_time, "ashlar.brick-time", number, reply, neutral)
 /// In the xdata of an atomic write: the SyncPoint to which the brick must be able to roll back.
 ASHLAR_KEY(disperse_keys, write_base, "ashlar.write-base", bytes, request, writes)
 /// Requests in the xdata of an FXATTROP, each with a SyncPoint. `mark_synced`: an fsync has

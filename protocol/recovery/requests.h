@@ -24,8 +24,7 @@ inline constexpr std::uint32_t list_recent_ipc = 0x41524502;
 /// part of its index of recent changes, or begins an index if it has none.
 inline constexpr std::uint32_t trim_recent_ipc = 0x41524503;
 
-/// From features/index to storage/posix: the request has `epochs`, `is_stored` and `mark_time`, and
-/// `token` if the brick is unverified.
+/// From features/index to storage/posix: the request has `epochs` and `is_stored`.
 inline constexpr std::uint32_t set_epochs_ipc = 0x41524510;
 /// From features/index to storage/posix: syncs each fragment that was written in an unsynced epoch
 /// before the current one, or else marks it as failed.

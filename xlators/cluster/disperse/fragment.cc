@@ -10,20 +10,8 @@ std::uint64_t number_in(const Dict& xdata, KeyName key) {
   return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
 }
 
-/// A brick of release 0.4.0 or earlier counts no epochs, and reports only times. These cannot show
-/// that no checkpoint has covered the writes, so they never count as fresh.
-WriteState write_state_on_older_brick(const SyncMark& mark, const Dict& xdata) {
-  constexpr std::uint64_t written_back_s = 300;
-  const auto since_s = recovery_keys::unverified_in(xdata);
-  if (since_s && mark.token != number_in(xdata, recovery_keys::token))
-    return write_state_by_times(mark, {.since_s = static_cast<std::uint64_t>(*since_s)});
-  const std::uint64_t now_s = number_in(xdata, disperse_keys::brick_time);
-  return !since_s && now_s >= mark.last_write_s + written_back_s ? WriteState::checkpointed
-                                                                 : WriteState::cached;
-}
-
-WriteState write_state_in(const Dict& xdata, const SyncMark& mark) {
-  if (!xdata.contains(disperse_keys::write_state)) return write_state_on_older_brick(mark, xdata);
+WriteState write_state_in(const Dict& xdata) {
+  if (!xdata.contains(disperse_keys::write_state)) return WriteState::unknown;
   const std::uint64_t number = number_in(xdata, disperse_keys::write_state);
   return number <= std::to_underlying(WriteState::lost) ? static_cast<WriteState>(number)
                                                         : WriteState::unknown;
@@ -63,7 +51,7 @@ Fragment Fragment::read(const Dict& xdata, const SyncPoint& claimed) {
     fragment.durable = mark.synced->size == claimed.size ? *mark.synced : claimed;
     fragment.is_rolled_back = mark.is_rolled_back && mark.synced == claimed;
   } else {
-    const WriteState state = with_undo_log(write_state_in(xdata, mark), mark, logged);
+    const WriteState state = with_undo_log(write_state_in(xdata), mark, logged);
     fragment.writes = state;
     fragment.is_checkpointed =
         is_on_disk(state) && number_in(xdata, disperse_keys::checkpointed_at) != 0;

@@ -16,6 +16,7 @@
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/entry/entry.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"
+#include "xlators/storage/posix/fragments/tail_checksum.h"
 #include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
@@ -143,8 +144,16 @@ Result<Void> enforce_rights(const Creation& creation, const Node& node, const Ow
 }
 
 std::optional<UnsyncedWrite> unsynced_write_of(const Put& op) {
-  const UnsyncedWrite write = UnsyncedWrite::of(op.xdata);
-  return write.base ? std::optional(write) : std::nullopt;
+  UnsyncedWrite write = UnsyncedWrite::of(op.xdata);
+  if (!write.base) return std::nullopt;
+  const auto number = [&](KeyName key) {
+    return from_big_endian(op.xdata.get_bytes(key).value_or(""));
+  };
+  const write_ranges::Range whole{.offset = 0, .size = op.data.size()};
+  write.checksum_change =
+      tail_checksum::of_state(number(disperse_keys::version), number(disperse_keys::size)) +
+      tail_checksum::of_write({&whole, 1}, op.data);
+  return write;
 }
 
 }  // namespace

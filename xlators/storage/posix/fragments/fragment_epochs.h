@@ -22,8 +22,6 @@ class FragmentEpochs {
     WriteEpochs epochs = {};
     /// False while the recovery record cannot be written, so that a power loss could go unnoticed.
     bool is_stored = true;
-    std::uint64_t token = 0;   ///< See recovery_keys::token; 0 while the brick is verified.
-    std::uint64_t time_s = 0;  ///< Stands for the current epoch in SyncMark::last_write_s.
   };
 
   std::shared_ptr<const State> get() const {

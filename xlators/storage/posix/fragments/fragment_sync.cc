@@ -1,6 +1,7 @@
 // Maintains the SyncMark of each fragment, and rolls fragments back to their last sync.
 #include "xlators/storage/posix/fragments/fragment_sync.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include "core/reached.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/last_change.h"
+#include "xlators/storage/posix/fragments/tail_checksum.h"
 #include "xlators/storage/posix/salvage/rolled_back.h"
 
 namespace ashlar::posix {
@@ -55,9 +57,8 @@ Result<Void> store_stamped_mark(const Brick& brick, const Gfid& gfid, const Node
   if (is_first_write || enters_epoch) {
     mark.stamp = WriteStamp{now.generation, now.epoch, enters_epoch};
     brick.fragment_epochs().record_write(gfid, now.epoch);
-    mark.token = known->token;
-    if (is_first_write) mark.first_write_s = known->time_s;
-    mark.last_write_s = std::max(mark.first_write_s, known->time_s);
+    mark.token = mark.first_write_s = mark.last_write_s = 0;
+    mark.is_intact = false;
   }
   invariant(!is_on_disk(write_state(mark, known->epochs)), "no checkpoint covers a write to come");
   if (mark == old) return Void{};
@@ -67,6 +68,30 @@ Result<Void> store_stamped_mark(const Brick& brick, const Gfid& gfid, const Node
   const Errno committed = brick.commit_metadata();
   if (committed != Errno::ok) TRY_VOID(store_mark(file, old));  // so that the next write commits
   return as_result(committed);
+}
+
+/// Returns nothing if the write replaces bytes of the base.
+std::optional<std::uint32_t> checksum_after(const UnsyncedWrite& write,
+                                            std::span<const write_ranges::Range> ranges,
+                                            std::optional<std::uint32_t> before) {
+  if (!write.base || !write.checksum_change || !before) return std::nullopt;
+  for (const write_ranges::Range& range : ranges)
+    if (range.offset < write.base->length && range.size > 0) return std::nullopt;
+  return *before - write.state_before + *write.checksum_change;
+}
+
+/// The page cache can have bytes whose write-back has failed, so they are read from the disk.
+Result<bool> matches_checksum(const Brick& brick, const Gfid& gfid, const Node& file,
+                              const SyncPoint& base, std::uint32_t checksum) {
+  TRY(const SyncPoint point, read_current_point(file));
+  const Descriptor fd = brick.open_file(gfid, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+  struct stat st{};
+  if (!fd || ::fstat(fd.get(), &st) != 0 || ::fdatasync(fd.get()) != 0) return fail(last_errno());
+  if (point.length < base.length || std::cmp_less(st.st_size, point.length)) return false;
+  if (const int error = ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED); error != 0)
+    return fail(static_cast<Errno>(error));
+  TRY(const std::uint32_t tail, tail_checksum::of_file(fd.get(), base.length, point.length));
+  return tail + tail_checksum::of_state(point.version, point.size) == checksum;
 }
 
 /// Call this when the data is durable.
@@ -79,8 +104,7 @@ Result<Void> store_synced_mark(const Node& file, const std::optional<SyncMark>& 
   mark.left_behind = left_behind;
   mark.is_rolled_back &= mark.synced == point;
   mark.synced = point;
-  // Release 0.4.0 does not read the times of a synced fragment, and they take room in the inode.
-  if (mark.stamp) mark.first_write_s = mark.last_write_s = 0;
+  mark.tail_checksum.reset();  // it takes room in the inode
   Result<Void> stored = store_mark(file, mark);
   if (!is_out_of_space(stored)) return stored;
   // A fragment without a mark, or with neither a stamp nor times, counts as being on the disk too.
@@ -128,6 +152,22 @@ Result<std::optional<SyncMark>> read_sync_mark(const Node& file) {
   return SyncMark::decode({bytes.data(), static_cast<std::size_t>(got)});
 }
 
+void recognize_whole_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
+                              SyncMark& mark) {
+  if (!mark.tail_checksum || !mark.base || !mark.stamp || mark.synced || mark.has_failed ||
+      write_state(mark, brick.fragment_epochs().get()->epochs) != WriteState::lost)
+    return;
+  const Result<bool> matches = matches_checksum(brick, gfid, file, *mark.base, *mark.tail_checksum);
+  if (!matches) return;
+  // A fragment that differs loses its checksum, so that it is not read again.
+  SyncMark judged = mark;
+  judged.is_intact = *matches;
+  if (!*matches) judged.tail_checksum.reset();
+  if (!store_mark(file, judged)) return;
+  mark = judged;
+  if (*matches) reached("brick: the unsynced writes to a fragment have survived a power loss");
+}
+
 std::optional<std::uint64_t> left_behind_in(const Dict& xdata) {
   const std::optional<std::int64_t> bricks = xdata.get_int(disperse_keys::left_behind);
   return bricks ? std::optional(static_cast<std::uint32_t>(*bricks)) : std::nullopt;
@@ -156,6 +196,8 @@ Result<WriteState> prepare_unsynced_write(const Brick& brick, const Gfid& gfid, 
   mark.base = write.base;
   mark.synced.reset();
   mark.left_behind = write.left_behind;
+  mark.tail_checksum =
+      checksum_after(write, ranges, is_first ? write.state_before : old.tail_checksum);
   TRY_VOID(store_stamped_mark(brick, gfid, file, old, mark, is_first));
   if (write.base)
     TRY_VOID(brick.undo_logs().save(gfid, {brick, gfid, file}, *write.base, ranges, is_first));
@@ -238,7 +280,6 @@ Result<Void> run_sync_request(const Brick& brick, const Gfid& gfid, const Node& 
     // Without a base, the mark is all that would vouch for the fragment after a power loss.
     if (!mark.base || !mark.synced) return Void{};
     mark.synced.reset();
-    if (mark.stamp) mark.first_write_s = mark.last_write_s = brick.fragment_epochs().get()->time_s;
     return store_mark_durably(file, mark, sync);
   }
   if (xdata.contains(disperse_keys::mark_failed)) {

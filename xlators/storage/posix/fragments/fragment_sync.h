@@ -20,6 +20,11 @@ struct UnsyncedWrite {
   std::optional<SyncPoint> base;  ///< Empty: the client names none, so no rollback is possible.
   std::optional<std::uint64_t> left_behind;
   bool only_if_fresh = false;  ///< See disperse_keys::only_if_fresh.
+  /// The term of the tail checksum for the fragment's version and size before the write.
+  std::uint32_t state_before = 0;
+  /// What the write adds to the checksum, with the term for the new version and size. Empty if that
+  /// is not known.
+  std::optional<std::uint32_t> checksum_change = {};
   static UnsyncedWrite of(const Dict& xdata);
 };
 
@@ -29,9 +34,15 @@ std::optional<std::uint64_t> left_behind_in(const Dict& xdata);
 /// Empty if the fragment has none. cost  1 syscall
 Result<std::optional<SyncMark>> read_sync_mark(const Node& file);
 
+/// If the writes since the base count as lost, compares the fragment on the disk with the mark's
+/// checksum, and records a match in `mark` and on the fragment. Any error leaves them lost.
+/// cost  0 for other fragments, and otherwise a sync and a read of these writes
+void recognize_whole_fragment(const Brick& brick, const Gfid& gfid, const Node& file,
+                              SyncMark& mark);
+
 /// Before a write: marks the fragment as unsynced, and saves the synced bytes that will be
 /// replaced. Returns the state of all writes since the base.
-/// cost  1 syscall, and 2 for the first write; 1 commit of the journal if the unsynced writes began
+/// cost  2 syscalls, or 1 after an overwrite; 1 commit of the journal if the unsynced writes began
 ///       in an earlier epoch; see also UndoLogs::save
 /// errors  nospc: the brick cannot write its recovery record · again: see `only_if_fresh` · those
 ///         of the file system

@@ -11,6 +11,7 @@
 #include "protocol/encoding/big_endian.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/data/data_file.h"
+#include "xlators/storage/posix/fragments/tail_checksum.h"
 #include "xlators/storage/posix/metadata/xattrop.h"
 
 namespace ashlar::posix {
@@ -66,6 +67,39 @@ Result<std::vector<std::byte>> save_old_data(const DataFile& file,
     rest = rest.subspan(size);
   }
   return saved;
+}
+
+/// `saved` is the result of save_old_data(). A write that shrinks the file ends at its new end, and
+/// takes the rest out of the checksum.
+void add_checksum_change(UnsyncedWrite& write, const DataFile& file, const ChangeRecord& record,
+                         std::span<const write_ranges::Range> ranges, const Payload& data,
+                         std::span<const std::byte> saved) {
+  const auto term_of = [](const Version& version, std::uint64_t size) {
+    return tail_checksum::of_state(from_big_endian(text_of(version)), size);
+  };
+  const auto is_in_base = [&](const write_ranges::Range& range) {
+    return range.offset < write.base->length &&
+           (range.size > 0 || record.size_after < record.size_before);
+  };
+  if (!write.base || std::ranges::any_of(ranges, is_in_base)) return;
+  write.state_before = term_of(record.before, record.size_before);
+  std::uint32_t change =
+      term_of(record.after, record.size_after) + tail_checksum::of_write(ranges, data);
+  if (record.magic == ChangeRecord::format_with_ranges) saved = saved.subspan(record.offset);
+  for (const auto& [offset, size] : ranges) {
+    const std::size_t replaced = std::min(size, record.length - std::min(offset, record.length));
+    change -= tail_checksum::of_bytes(offset, saved.first(replaced));
+    saved = saved.subspan(replaced);
+  }
+  if (record.size_after < record.size_before) {
+    // The next write to an emptied file has a new base. After an error, the writes count as lost.
+    if (record.size_after == 0) return;
+    const Result<std::uint32_t> cut =
+        tail_checksum::of_file(file.fd(), ranges.back().end(), record.length);
+    if (!cut) return;
+    change -= *cut;
+  }
+  write.checksum_change = change;
 }
 
 /// Writes only if the file has other bytes there: a full disk refuses to write zeros into a hole
@@ -153,7 +187,6 @@ Result<WriteState> write_versioned(const Brick& brick, const Gfid& gfid, const N
                                    const RangeWriter& write) {
   TRY(const Version version, read_version(file));
   TRY(const std::uint64_t size, read_size(file));
-  TRY(const WriteState state, prepare_unsynced_write(brick, gfid, file, wanted.unsynced, ranges));
   ChangeRecord record{.before = version,
                       .size_before = size,
                       .size_after = wanted.size,
@@ -164,6 +197,9 @@ Result<WriteState> write_versioned(const Brick& brick, const Gfid& gfid, const N
   const DataFile fragment(brick, gfid, file, st.st_ino);
   const Result<std::vector<std::byte>> saved = save_old_data(fragment, ranges, record);
   if (!saved) return brick.fail(saved.error().code);
+  UnsyncedWrite unsynced = wanted.unsynced;
+  add_checksum_change(unsynced, fragment, record, ranges, data, *saved);
+  TRY(const WriteState state, prepare_unsynced_write(brick, gfid, file, unsynced, ranges));
   if (const Errno recorded = brick.changes().write(gfid, record, *saved); recorded != Errno::ok)
     return brick.fail(recorded, "cannot save the old data of a write in .glusterfs/last-changes");
   Errno outcome = write_each_range(ranges, data, write);

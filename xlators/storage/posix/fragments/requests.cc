@@ -43,40 +43,18 @@ Result<Void> prepare_version_change(const Brick& brick, const Target& target, co
   return Void{};
 }
 
-/// Returns a mark from whose times and token a client of release 0.4.0 or earlier concludes that
-/// the writes are in `state`.
-Result<SyncMark> mark_with_times(const Node& file, SyncMark mark, WriteState state,
-                                 std::uint64_t token, std::uint64_t now_s) {
-  constexpr std::uint64_t after_any_checkpoint_s = INT64_MAX;
-  mark.stamp.reset();
-  mark.token = state == WriteState::lost ? 0 : token;
-  mark.first_write_s = state == WriteState::fresh ? now_s : 0;
-  mark.last_write_s = is_in_cache(state) ? now_s : 0;
-  if (state == WriteState::lost) {
-    mark.last_write_s = after_any_checkpoint_s;
-  } else if (token != 0 && !is_in_cache(state) && !mark.synced) {
-    TRY(mark.synced, read_current_point(file));
-  }
-  return mark;
-}
-
-Result<Void> describe_fragment(const Brick& brick, const Target& target, const Dict& request,
-                               std::uint64_t now_s, Dict& reply) {
+Result<Void> describe_fragment(const Brick& brick, const Target& target, Dict& reply) {
   reply.set_int(disperse_keys::fragment_length, target.before().st_size);
-  reply.set_uint(disperse_keys::brick_time, now_s);
   TRY(const std::optional<SyncPoint> logged, brick.undo_logs().base_of(target.gfid()));
   if (logged) reply.set_bytes(disperse_keys::undo_base, logged->encode());
-  TRY(const std::optional<SyncMark> stored, read_sync_mark(target.node()));
-  if (!stored) return Void{};
-  SyncMark mark = *stored;
-  const auto known = brick.fragment_epochs().get();
-  const WriteState state = with_undo_log(write_state(mark, known->epochs), mark, logged);
-  if (request.get_int(disperse_keys::atomic_writes) >= disperse_keys::reads_write_state) {
-    reply.set_uint(disperse_keys::write_state, std::to_underlying(state));
-  } else {
-    TRY(mark, mark_with_times(target.node(), mark, state, known->token, now_s));
-  }
-  reply.set_bytes(disperse_keys::sync_mark, mark.encode());
+  TRY(std::optional<SyncMark> mark, read_sync_mark(target.node()));
+  if (!mark) return Void{};
+  // An undo log shows that bytes of the base may have been replaced, which the checksum omits.
+  if (!logged) recognize_whole_fragment(brick, target.gfid(), target.node(), *mark);
+  const WriteState state = write_state(*mark, brick.fragment_epochs().get()->epochs);
+  reply.set_uint(disperse_keys::write_state,
+                 std::to_underlying(with_undo_log(state, *mark, logged)));
+  reply.set_bytes(disperse_keys::sync_mark, mark->encode());
   return Void{};
 }
 
@@ -98,8 +76,7 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
   return drop_obsolete_undo_log(brick, target.gfid(), target.node());
 }
 
-Result<Void> describe_last_change(const Brick& brick, const Target& target, const Dict& request,
-                                  std::int64_t now_s, Dict& reply) {
+Result<Void> describe_last_change(const Brick& brick, const Target& target, Dict& reply) {
   reply.set_int(disperse_keys::atomic_writes, 1);
   reply.set_int(write_ranges::supported, 1);
   if (!brick.fragment_epochs().get()->epochs.knows_all_losses())
@@ -108,7 +85,7 @@ Result<Void> describe_last_change(const Brick& brick, const Target& target, cons
   if (const auto targets = last_targets(brick, target.gfid(), target.node()))
     reply.set_uint(disperse_keys::last_targets, *targets);
   if (!S_ISREG(target.before().st_mode)) return Void{};
-  return describe_fragment(brick, target, request, static_cast<std::uint64_t>(now_s), reply);
+  return describe_fragment(brick, target, reply);
 }
 
 /// Returns when all changes that may have read the earlier state have ended, so that a sync which
@@ -117,13 +94,8 @@ Result<Ipc::Reply> Posix::set_write_epochs(const Dict& xdata) {
   std::istringstream words(std::string(xdata.get_text(recovery_keys::epochs).value_or("")));
   std::optional<WriteEpochs> epochs = WriteEpochs::decode(words);
   if (!epochs) return raise(Errno::inval, "the request has no valid write epochs");
-  const auto number = [&](KeyName key) {
-    return static_cast<std::uint64_t>(xdata.get_int(key).value_or(0));
-  };
-  brick_->fragment_epochs().set({.epochs = *std::move(epochs),
-                                 .is_stored = xdata.contains(recovery_keys::is_stored),
-                                 .token = number(recovery_keys::token),
-                                 .time_s = number(recovery_keys::mark_time)});
+  brick_->fragment_epochs().set(
+      {.epochs = *std::move(epochs), .is_stored = xdata.contains(recovery_keys::is_stored)});
   std::exchange(stamped_changes_, std::make_unique<Gate>())->close();
   return Ipc::Reply{};
 }

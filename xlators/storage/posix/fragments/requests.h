@@ -11,7 +11,6 @@ Result<Void> prepare_fragment(const Brick& brick, const Target& target, const Di
                               const Dict& xdata);
 
 /// Adds the state that a client requests when it locks an object. Blocks.
-Result<Void> describe_last_change(const Brick& brick, const Target& target, const Dict& request,
-                                  std::int64_t now_s, Dict& reply);
+Result<Void> describe_last_change(const Brick& brick, const Target& target, Dict& reply);
 
 }  // namespace ashlar::posix

@@ -107,7 +107,6 @@ template <class F>
 Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
   if (has_sync_request(op.xdata)) TRY_VOID(serve_sync_request(call, target, op.xdata));
   const Settings& settings = *settings_;
-  const std::int64_t now_s = lane().wall_time().sec;
   Result<DictReply> outcome = offload_brief([&]() -> Result<DictReply> {
     // Request keys in the xdata need the attributes; the counters alone do not.
     const bool needs_stat = !op.xdata.empty();
@@ -140,7 +139,7 @@ Result<DictReply> Posix::apply_xattrop(Call& call, F& op, Target& target) {
       if (op.xdata.contains(keys::iatt_in_xattr))
         reply.xdata.set_iatt(keys::iatt_in_xattr, target.iatt());
       if (op.xdata.contains(disperse_keys::atomic_writes))
-        TRY_VOID(describe_last_change(*brick_, target, op.xdata, now_s, reply.xdata));
+        TRY_VOID(describe_last_change(*brick_, target, reply.xdata));
     }
     return reply;
   });

@@ -88,6 +88,7 @@ TEST_F(AbsentBrickTest, AnInterruptedSyncIsRolledBackUnlessALaterOneWasAcknowled
       EXPECT_FALSE(scene.sync());
       scene.stop_client();
       group.cut_power(1);
+      scene.tear_append({1});
       if (is_repeated) {
         auto graph = group.start_client();
         GroupClient client(*graph, 2);
@@ -113,6 +114,7 @@ TEST_F(AbsentBrickTest, ARollbackWaitsForABrickOnlyIfTheWritesAreOld) {
       const std::string after = scene.write(9216, 3000);
       scene.stop_client();
       group.cut_power(1);
+      scene.tear_append({1});
       this_fiber::sleep_for(is_old ? 130s : 70s);
       scene.cut_power_of_all();
       group.start(0);
@@ -131,6 +133,7 @@ TEST_F(AbsentBrickTest, ARollbackDoesNotWaitForABrickThatWasNotSentTheWrites) {
     scene.write(9216, 3000);
     scene.stop_client();
     group.cut_power(1);
+    scene.tear_append({1});
     group.start(1);
     EXPECT_TRUE(read_anew(group) == scene.content);
   }));
@@ -336,6 +339,7 @@ TEST_F(AbsentBrickTest, AFragmentThatWasEmptiedAndExtendedDoesNotPassForTheSynce
     EXPECT_TRUE(client.write(open_file(client, "f"), 9216, noise(3000)));
     scene.cut_power_of_all();
     graph->stop();
+    scene.tear_append({1, 2});
     group.start_all();
     verify_and_heal(group);
     expect_on_all_bricks(group, scene.content);
@@ -360,6 +364,7 @@ TEST_F(AbsentBrickTest, AnEarlierTruncationDoesNotReturnWhenAPowerLossUndoesItsH
     scene.cut_power_of_all();
     scene.stop_client();
     lose(scene.path(0), *kept, Loss::everything);
+    scene.tear_append({1, 2});
     group.start_all();
     EXPECT_TRUE(read_anew(group) == scene.content);
   }));

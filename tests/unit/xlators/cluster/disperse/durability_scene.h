@@ -100,6 +100,14 @@ struct Scene {
       group.network.cut(SimGroup::host(brick));
     for (std::size_t brick = 0; brick < group.size(); ++brick) group.cut_power(brick);
   }
+  /// These bricks have lost the end of an append.
+  void tear_append(std::initializer_list<std::size_t> bricks, const std::string& name = "f") const {
+    for (const std::size_t brick : bricks) {
+      std::string data = Image::of(path(brick, name)).data;
+      data.back() ^= 1;
+      put_data(path(brick, name), data);
+    }
+  }
   void stop_client() {
     fd = {};
     if (!std::exchange(is_stopped, true)) graph->stop();

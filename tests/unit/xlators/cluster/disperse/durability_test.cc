@@ -107,13 +107,16 @@ TEST_F(DurabilityTest, OldAndNewFragmentsThatFitByChanceAreNotKept) {
         std::map<std::size_t, Image> written_back;
         for (const std::size_t brick : losers) written_back[brick] = Image::of(scene.path(brick));
         scene.write(stripe * 2048 + 512, 512);
+        const std::string after = scene.client.content("f").value_or("");
         scene.cut_power_of_all();
         scene.stop_client();
         for (const auto& [brick, image] : written_back) lose(scene.path(brick), image, Loss::data);
         group.start_all();
-        ASSERT_TRUE(read_anew(group) == scene.content) << "stripe " << stripe;
+        // The checksums show which four fragments have all of an append.
+        const std::string& expected = stripe == 0 ? scene.content : after;
+        ASSERT_TRUE(read_anew(group) == expected) << "stripe " << stripe;
         verify_and_heal(group);
-        expect_on_all_bricks(group, scene.content);
+        expect_on_all_bricks(group, expected);
       }));
 }
 
@@ -189,7 +192,7 @@ TEST_F(DurabilityTest, FragmentsThatHaveLostAnAppendDoNotOutvoteOneThatHasIt) {
   }));
 }
 
-TEST_F(DurabilityTest, AFileThatWasNeverSyncedIsEmptyAfterAllBricksLosePower) {
+TEST_F(DurabilityTest, AFileThatWasNeverSyncedIsEmptyAfterAllBricksLoseItsEnd) {
   REQUIRE_BRICKS(simulate(2, small_group, [](SimGroup& group) {
     Scene scene(group);
     const std::string content = noise(5000);
@@ -197,6 +200,7 @@ TEST_F(DurabilityTest, AFileThatWasNeverSyncedIsEmptyAfterAllBricksLosePower) {
     this_fiber::sleep_for(2s);
     scene.cut_power_of_all();
     scene.stop_client();
+    scene.tear_append({0, 1, 2}, "new");
     group.start(0);
     group.start(1);
     EXPECT_EQ(read_anew(group, "new").value_or("?"), "");
@@ -836,11 +840,12 @@ TEST_F(DurabilityTest, TheErrorOfAnInternalSyncIsReportedAfterAMigration) {
   }));
 }
 
-TEST_F(DurabilityTest, TheRollbackOfAnAppendThatReachedAllDisksFailsTheNextFsync) {
+TEST_F(DurabilityTest, TheRollbackOfAnAppendFailsTheNextFsync) {
   REQUIRE_BRICKS(simulate(19, small_group, [](SimGroup& group) {
     Scene scene(group);
     scene.write(9216, 5000);
     scene.cut_power_of_all();
+    scene.tear_append({0, 1, 2});
     group.start_all();
     settle();
     EXPECT_TRUE(scene.client.content("f") == scene.content);

@@ -10,25 +10,6 @@ class WriteEpochsTest : public GroupTest {};
 
 constexpr const char* record_name = ".glusterfs/indices/recovery";
 
-/// Makes the client look like one of release 0.4.0, which judges fragments by their times.
-Result<std::string> read_as_older_client(SimGroup& group, const std::string& name) {
-  auto graph = group.start_client({{"background-heals", "0"}});
-  for (std::size_t brick = 0; brick < group.size(); ++brick) {
-    SimGroup::gate(*graph, brick).on_xdata = [](Dict& xdata) {
-      for (const auto& [key, value] : Dict(xdata))
-        if (key.text().ends_with(disperse_keys::atomic_writes.text)) xdata.set_int(key, 1);
-    };
-    SimGroup::gate(*graph, brick).on_reply = [](Dict& xdata) {
-      for (const auto& [key, value] : xdata)
-        EXPECT_FALSE(key.text().ends_with(disperse_keys::write_state.text));
-    };
-  }
-  this_fiber::sleep_for(1s);
-  Result<std::string> content = GroupClient(*graph, 2).content(name);
-  graph->stop();
-  return content;
-}
-
 TEST(WriteEpochs, FitInTheRecordAndNeverMergeLosses) {
   RecoveryRecord record{
       .checkpoint_s = 1'800'000'000, .token = INT64_MAX, .mount = std::string(100, 'm')};
@@ -60,24 +41,23 @@ TEST(WriteEpochs, FitInTheRecordAndNeverMergeLosses) {
 }
 
 TEST_F(WriteEpochsTest, ASecondPowerLossCostsOnlyTheLastWritesWhileADiskIsDead) {
-  for (const auto read : {read_anew, read_as_older_client})
-    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
-      Scene scene(group);
-      for (const std::string round : {"1", "2"}) {
-        make_file(scene.client, "old" + round, scene.content);
-        this_fiber::sleep_for(70s);
-        make_file(scene.client, "new" + round, scene.content);
-        scene.cut_power_of_all();
-        put_data(scene.path(0, "new" + round), noise(scene.synced[0].data.size()));
-        group.start(0);
-        group.start(1);
-        settle();
-      }
-      for (const std::string round : {"1", "2"}) {
-        EXPECT_TRUE(read(group, "old" + round) == scene.content) << round;
-        EXPECT_TRUE(read(group, "new" + round) == "") << round;
-      }
-    }));
+  REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+    Scene scene(group);
+    for (const std::string round : {"1", "2"}) {
+      make_file(scene.client, "old" + round, scene.content);
+      this_fiber::sleep_for(70s);
+      make_file(scene.client, "new" + round, scene.content);
+      scene.cut_power_of_all();
+      put_data(scene.path(0, "new" + round), noise(scene.synced[0].data.size()));
+      group.start(0);
+      group.start(1);
+      settle();
+    }
+    for (const std::string round : {"1", "2"}) {
+      EXPECT_TRUE(read_anew(group, "old" + round) == scene.content) << round;
+      EXPECT_TRUE(read_anew(group, "new" + round) == "") << round;
+    }
+  }));
 }
 
 TEST_F(WriteEpochsTest, NeitherAWrongTimeNorAnUnreadableRecordCausesARollback) {
@@ -187,38 +167,13 @@ TEST_F(WriteEpochsTest, AWriteSurvivesWhenEachBrickHasCoveredItAtAnotherTime) {
     }));
 }
 
-/// Release 0.4.0 suspects a fragment whose time is not before the checkpoint, unless its mark has
-/// the brick's token.
-TEST_F(WriteEpochsTest, TheTimesInAMarkLeadAnEarlierReleaseToTheSameFragments) {
-  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
-    Scene scene(group);
-    make_file(scene.client, "covered", scene.content);
-    this_fiber::sleep_for(70s);
-    make_file(scene.client, "lost", scene.content);
-    scene.cut_power_of_all();
-    group.start_all();
-    settle();
-    make_file(scene.client, "later", scene.content);
-    const RecoveryRecord record = read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD,
-                                                       scene.path(0, record_name).c_str())
-                                      .value_or(RecoveryRecord{});
-    for (const std::string name : {"covered", "lost", "later"}) {
-      const SyncMark mark =
-          SyncMark::decode(Image::of(scene.path(0, name)).xattrs["trusted.ec.synced"]);
-      EXPECT_EQ(std::cmp_not_equal(mark.token, record.token) &&
-                    std::cmp_greater_equal(mark.last_write_s, record.checkpoint_s),
-                name == "lost")
-          << name;
-    }
-  }));
-}
-
 TEST_F(WriteEpochsTest, ARollbackWaitsUntilSalvageCanKeepTheFragment) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
     Scene scene(group);
     scene.write(9216, 3000);
     scene.cut_power_of_all();
     scene.stop_client();
+    scene.tear_append({0, 1, 2});
     const Image before = Image::of(scene.path(1));
     group.start_all();
     for (std::size_t brick = 0; brick < group.size(); ++brick) {
@@ -289,6 +244,7 @@ TEST_F(WriteEpochsTest, SalvageKeepsTheFragmentsFromBeforeARollback) {
       scene.write(offset, 3000);
       scene.cut_power_of_all();
       scene.stop_client();
+      if (offset >= scene.content.size()) scene.tear_append({0, 1, 2});
       Image before = Image::of(scene.path(1));
       before.xattrs["trusted.ec.synced"].clear();
       // The servers boot with a slow clock, which is corrected after the rollback.
