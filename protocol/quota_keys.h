@@ -1,11 +1,25 @@
 // The keys that concern quota in requests to a brick (docs/internals/quota.md).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 
+#include "core/dict.h"
 #include "protocol/keys.h"
 
 namespace ashlar::quota_keys {
+
+/// The smaller of `least` and the `disk_room` of a reply. Either can be absent.
+inline std::optional<std::int64_t> least_disk_room(std::optional<std::int64_t> least,
+                                                   const Dict& reply) {
+  const std::optional<std::int64_t> own = reply.get_int(disk_room);
+  return own ? std::min(*own, least.value_or(*own)) : least;
+}
+/// The bytes that both the quotas and the disks leave for a file, if the reply tells.
+inline std::optional<std::int64_t> room_in(const Dict& reply) {
+  return least_disk_room(reply.get_int(room), reply);
+}
 
 /// An IPC within a brick. storage/posix replies with `repairs`, the number of gfid handles that it
 /// has added or removed without a request to do so.

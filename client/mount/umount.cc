@@ -1,8 +1,7 @@
 // umount.fuse.glusterfs: the helper with which umount(8) waits for a mount's client.
 //
-// The kernel tells a FUSE server of an unmount only when it is over. With write delegations or
-// flush-behind, the client may still have acknowledged changes then, and a shutdown would stop it
-// or the network before they have reached the bricks.
+// The kernel tells a FUSE server of an unmount only when it is over. A shutdown would then stop the
+// client or the network before the last changes are on the disks of the bricks.
 #include <fmt/format.h>
 #include <sys/wait.h>
 
@@ -29,13 +28,13 @@ Descriptor connect_to(const std::string& mount_point) {
   return socket ? *std::move(socket) : Descriptor();
 }
 
-/// Returns false if the client has not finished in time.
+/// Returns false if the client has not finished in time, or if changes may be lost.
 bool drain(const Descriptor& client) {
-  constexpr int timeout_ms = 120'000;  // a client gives up on unreachable bricks after a minute
-  // The other errors mean that the client has ended, or is of a release without this request.
+  constexpr int timeout_ms = 180'000;  // longer than the client waits for a brick and a checkpoint
+  // The other errors mean that the client has ended.
   if (!client || !send_message(client.get(), verbs::drain)) return true;
   const Result<Message> answer = receive_message(client.get(), timeout_ms);
-  return answer || answer.error() != Errno::again;
+  return answer ? answer->verb == verbs::ok : answer.error() != Errno::again;
 }
 
 Result<int> run_umount(std::vector<std::string> words) {
@@ -65,10 +64,11 @@ int run(const std::vector<std::string>& words) {
     return exit_failure;
   }
   if (*status != 0 || (is_answering && drain(client))) return *status;
-  fmt::print(stderr,
-             "umount.fuse.glusterfs: {} is unmounted, but its client may still have changes that "
-             "the bricks lack; see the client's log\n",
-             words.front());
+  fmt::print(
+      stderr,
+      "umount.fuse.glusterfs: {} is unmounted, but recent changes may not be on the disks of "
+      "the bricks; see the client's log\n",
+      words.front());
   return exit_failure;
 }
 

@@ -22,7 +22,7 @@ namespace ashlar::glusterd {
 /// The highest op-version that this release supports. A new cluster starts with it.
 inline constexpr std::uint32_t op_version_max = 100000;
 /// The pool version of this release; see pool_version.h.
-inline constexpr std::uint32_t pool_version_max = 7;
+inline constexpr std::uint32_t pool_version_max = 8;
 
 /// A volume, with the additional data that its files contain. The member names are JSON field names
 /// in journals. Do not rename them.

@@ -96,7 +96,7 @@ void ControlServer::serve(Peer& peer) {
 Result<Void> ControlServer::answer(Peer& peer, std::string_view verb) {
   const int socket = peer.socket.get();
   if (verb == verbs::drain) {
-    bridge_.drain();
+    TRY_VOID(bridge_.drain());
     return mount_control::send_message(socket, verbs::ok);
   }
   TRY_VOID(process_.restartable);

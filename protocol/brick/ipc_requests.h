@@ -29,6 +29,7 @@
 #include "protocol/names/name_votes.h"
 #include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
+#include "protocol/recovery/checkpoints.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
@@ -64,6 +65,8 @@ inline constexpr auto table = [] {
       {std::to_underlying(Bitrot::failed_checkpoint), "failed checkpoint", own_process},
       {capture::control_ipc, "control snapshot", own_process},
       {capture::mark_ipc, "mark snapshot for heal", own_process},
+      {checkpoints::take_ipc, "take checkpoint", writing_client},
+      {checkpoints::time_ipc, "await checkpoint", any_client},
       {clones::support_ipc, "clone support", any_client},
       {delegation::renew_op, "renew lease", any_client},
       {deleted_files::list_ipc, "list deleted files", heal_daemon},

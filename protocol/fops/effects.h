@@ -21,6 +21,10 @@ template <class F>
 concept ChangesObject = InodeWrite<F> || std::same_as<F, Open>;
 template <class F>
 concept ChangesNames = EntryWrite<F> || AnyOf<F, Put, Namelink>;
+/// The fops with which an application changes attributes or xattrs.
+template <class F>
+concept ChangesAttributes =
+    AnyOf<F, Setattr, Fsetattr, Setxattr, Fsetxattr, Removexattr, Fremovexattr>;
 
 /// The inode of a fop's fd or loc. Unlike target_inode(), it does not fall back to the parent.
 template <class F>

@@ -34,7 +34,8 @@ ASHLAR_KEY(recovery_keys, verified, "ashlar.verified", number, virtual_xattr, wr
 ASHLAR_KEY(recovery_keys, skip_sync, "ashlar.skip-blame-sync", flag, request, read_only)
 
 /// In the xdata of an error of FSYNC: the brick has synced the file, but had lost earlier changes
-/// of this client. protocol/client reports a crash, and storage/posix a failed write-back.
+/// of this client. protocol/client reports a crash, and storage/posix a failed write-back. A
+/// translator that has discarded acknowledged writes sets it in the error that reports them.
 ASHLAR_KEY(recovery_keys, earlier_loss, "ashlar.earlier-loss", flag, reply, neutral)
 
 /// A virtual xattr of any object. Its text stays the same for as long as every acknowledged write
@@ -59,11 +60,17 @@ ASHLAR_KEY(recovery_keys, seconds_left, "ashlar.comparison-seconds-left", number
 ASHLAR_KEY(recovery_keys, epochs, "ashlar.changed-since", text, process, neutral)
 /// In that request, if the recovery record is stored.
 ASHLAR_KEY(recovery_keys, is_stored, "ashlar.checkpoint", flag, process, neutral)
-/// In that request: the time for the marks of this epoch, which no past checkpoint exceeds.
-ASHLAR_KEY(recovery_keys, mark_time, "ashlar.unverified-since", number, process, neutral)
 
 /// On the file of the RecoveryRecord, and in place of its content while that cannot be written.
 ASHLAR_NAME(recovery_keys, record_xattr, "trusted.ashlar.recovery", text, stored, neutral)
+
+// --- Checkpoints for clients (protocol/recovery/checkpoints.h) -----------------------------------
+
+/// A time of the brick's monotonic clock, in nanoseconds. In the reply to a change: a time by which
+/// the brick has made it. In a notice: the time at which a checkpoint began.
+ASHLAR_KEY(checkpoints, time, "ashlar.clock", number, reply, neutral)
+/// In a notice: that checkpoint has failed.
+ASHLAR_KEY(checkpoints, has_failed, "ashlar.checkpoint-failed", flag, reply, neutral)
 
 // --- Bricks that have gone back in time (protocol/recovery/requests.h) ---------------------------
 

@@ -16,6 +16,9 @@ ASHLAR_KEY(quota_keys, ignore_deem_statfs, "ignore-deem-statfs", flag, request, 
 /// In an OPEN, CREATE, WRITE, FXATTROP, FSTAT or LOOKUP, with the value 1. The reply then has the
 /// bytes by which the file's usage may grow, unless no limit on bytes applies to the file.
 ASHLAR_KEY(quota_keys, room, "glusterfs.internal-ctx.quota-room", flag, both, neutral)
+/// In the reply to an OPEN, CREATE or WRITE with `room`: the bytes that the brick's disk can still
+/// take. A translator with several children passes on the smallest number.
+ASHLAR_KEY(quota_keys, disk_room, "ashlar.room", number, reply, neutral)
 
 /// In a RENAME or LINK, with the value 1: fail with EDQUOT if a directory or a striped file would
 /// come under another limit. The client then asks all bricks for `move_xattr`, and repeats the

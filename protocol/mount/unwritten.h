@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/fops.h"
+#include "protocol/keys.h"
 
 namespace ashlar::unwritten {
 
@@ -36,6 +37,21 @@ inline Ipc::Reply reply(bool has_changes) {
   Ipc::Reply made;
   if (has_changes) made.xdata.set_int(file_key, 1);
   return made;
+}
+
+/// performance/new-files and performance/write-behind; found by dynamic_cast.
+class Buffer {
+ public:
+  virtual ~Buffer() = default;
+  /// Waits until the changes that were acknowledged until now have been passed on. Suspends.
+  /// errors  that of a change which has failed; its descriptor reports it too
+  virtual Result<Void> write_out() = 0;
+};
+
+/// Marks the error with which a translator reports that it has discarded acknowledged changes.
+inline Error as_loss(Error error) {
+  error.xdata.set_int(recovery_keys::earlier_loss, 1);
+  return error;
 }
 
 /// The files that have lost a change through some descriptor. A file counts while its token exists.

@@ -125,13 +125,18 @@ class DiskVolume(Volume):
     """A volume in which each brick has a LoopDisk of its own, in `disks`."""
 
     @classmethod
-    def on_disks(cls, node, form, file_system="xfs", options=(), name="vol", size_mib=400):
-        """Creates and starts the volume; `form` is a key of FORMS."""
+    def on_disks(cls, node, form, file_system="xfs", options=(), name="vol", size_mib=400, checkpoints="periodic"):
+        """Creates and starts the volume; `form` is a key of FORMS.
+
+        `checkpoints` is the value of debug.checkpoints. With the product's default, little would be left to lose.
+        """
         words, count = FORMS[form]
         disks = [LoopDisk(node.sandbox, file_system, size_mib) for _ in range(count)]
         volume = cls(node, name, *(disk.path / "brick" for disk in disks))
         volume.disks = disks
         node.gluster("volume", "create", name, *words, *map(volume.brick_name, range(count)), "force")
+        if checkpoints != "all" and node.product.is_ashlar and node.product is node.sandbox.ours:
+            volume.set("debug.checkpoints", checkpoints)
         for key, value in options:
             volume.set(key, value)
         volume.start()

@@ -46,6 +46,8 @@ for line in sys.stdin:
     elif verb == b"exit":  # without closing its files
         print("ok", flush=True)
         sys.exit()
+    elif verb == b"fini":
+        answer = outcome(lib.glfs_fini(fs))
     elif verb == b"pid":
         answer = os.getpid()
     elif verb == b"truncate":

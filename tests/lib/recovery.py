@@ -50,7 +50,7 @@ def _hand_over(volume, product):
 def check_scan_after(box, product, form):
     """`product` serves the bricks for a while, and the first brick then loses a write of that time."""
     node = box.node(box.ours)
-    volume = DiskVolume.on_disks(node, form)
+    volume = DiskVolume.on_disks(node, form, checkpoints="all")
     mount = node.mount(node, volume.name)
     (mount / "quiet").mkdir()
     (mount / "quiet/file").write_bytes(b"old" * 10_000)

@@ -44,6 +44,9 @@ class Disk final : public EveryFopXlator<Disk> {
     if (is_killed) return raise(Errno::notconn, "the process was killed");
     if constexpr (std::same_as<F, Statfs>)
       if (reply) reply->statfs = space();
+    if (reply && reply->xdata.contains(quota_keys::disk_room))
+      reply->xdata.set_int(quota_keys::disk_room,
+                           static_cast<std::int64_t>(space().bavail * space().bsize));
     return reply;
   }
 

@@ -7,6 +7,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/surviving_writers.h"
 #include "tests/sim/syncing_worker.h"
 
 namespace ashlar::sim {
@@ -48,6 +49,7 @@ Result<Void> list_tree(Session& session, const std::string& path, int depth) {
 void test_durability(Cluster& cluster) {
   constexpr std::size_t applications = 3;
   constexpr int rounds = 2;
+  if (cluster.shape().has_surviving_writers) outlive_power_losses(cluster);
   if (cluster.shape().has_redundancy() && cluster.streams().phases.one_in(6))
     lose_entries_of_overwritten_files(cluster);
   std::vector<SyncingWorker> workers;

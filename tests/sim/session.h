@@ -8,6 +8,7 @@
 #include "core/graph.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/model.h"
+#include "xlators/mount/front/lost_writes.h"
 
 namespace ashlar::sim {
 
@@ -53,7 +54,7 @@ class Session {
       TRY(op.to, process_.usable(op.to));
     }
     const Nanos began = graph_.lane().now();
-    Result<typename F::Reply> reply = graph_.top().fop(call, op);
+    Result<typename F::Reply> reply = front::send(graph_, call, op);
     check_call_time(F::name, began);
     return reply;
   }

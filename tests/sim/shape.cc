@@ -124,6 +124,9 @@ constexpr std::array features = {
             [](const Shape& shape) {
               return uses_model(shape) && !shape.has_disk_faults() && shape.has_redundancy();
             }},
+    Feature{"idle", &Shape::has_idle_checkpoints, 25},
+    Feature{"writers", &Shape::has_surviving_writers, 30,
+            [](const Shape& shape) { return shape.guarantee == Guarantee::durability; }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

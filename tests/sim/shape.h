@@ -58,6 +58,8 @@ struct Shape {
   bool needs_first_brick = false;  ///< Two replicas have cluster.quorum-type auto.
   /// The bricks store their xattrs in the user form, and applications make no symbolic links.
   bool has_user_xattrs = false;
+  /// Bricks take a checkpoint when changes pause, as real ones do. Power losses then lose less.
+  bool has_idle_checkpoints = false;
   bool has_default_options = false;  ///< Otherwise the seed draws volume options.
 
   // What applications and administrators do.
@@ -70,7 +72,8 @@ struct Shape {
   bool has_shared_file = false;  ///< Both clients keep writing to one file, and take turns.
   /// Deleted files stay open while one brick after another restarts or gets a new disk.
   bool has_deleted_files = false;
-  bool is_unprivileged = false;  ///< Applications do not run as root. The root is as /tmp.
+  bool has_surviving_writers = false;  ///< They outlive power losses, and never call fsync.
+  bool is_unprivileged = false;        ///< Applications do not run as root. The root is as /tmp.
 
   // Further faults.
   bool has_wrong_addresses = false;  ///< Two servers get each other's address for a while.

@@ -193,6 +193,8 @@ GraphSpec Volume::brick_graph(std::size_t brick, const std::string& directory,
                     {"vol-index", "mount-id", shape_.lacks_mount_identity ? "" : boot_id},
                     // The simulator kills a brick by stopping its graph, which is no clean stop.
                     {"vol-index", "record-clean-stop", "off"},
+                    {"vol-server", "ashlar.checkpoints",
+                     shape_.has_idle_checkpoints ? "all" : "requested"},
                     {"vol-server", "request-log", directory + ".requests"},
                     {"vol-server", "transport.sim.name", site_ + host(brick)}},
       .brick_name = std::string(brick_path)};

@@ -103,9 +103,10 @@ int glfs_init(glfs_t* fs) noexcept {
 
 int glfs_fini(glfs_t* fs) noexcept {
   if (!fs) return failed(EINVAL);
-  const bool was_usable = fs->fini();
+  const bool has_succeeded = fs->fini();
+  const int error = errno;
   delete fs;
-  return was_usable ? 0 : -1;
+  return has_succeeded ? 0 : failed(error);
 }
 
 ssize_t glfs_get_volfile(glfs_t* fs, void* buf, size_t len) noexcept {

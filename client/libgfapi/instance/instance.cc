@@ -166,15 +166,15 @@ Result<std::unique_ptr<Session>> Instance::begin_session() {
   });
   if (up) return session;
   Log("gfapi").error("{}", describe(up.error()));
-  end_session(std::move(session));
+  (void)end_session(std::move(session));  // it has changed nothing
   return std::unexpected(up.error());
 }
 
-void Instance::end_session(std::unique_ptr<Session> session) {
-  session->thread.run([&] {
-    session->volume->take_down();
+Result<Void> Instance::end_session(std::unique_ptr<Session> session) {
+  return session->thread.run([&] {
+    Result<Void> synced = session->volume->take_down();
     session->volume.reset();
-    return true;
+    return synced;
   });
 }
 
@@ -203,8 +203,9 @@ bool Instance::fini() {
     return true;
   });
   while (const std::uint32_t left = calls_) calls_.wait(left);
-  end_session(std::move(session_));
-  return true;
+  if (end_session(std::move(session_))) return true;
+  errno = EIO;
+  return false;
 }
 
 bool Instance::is_usable() { return static_cast<bool>(SessionUse(*this)); }

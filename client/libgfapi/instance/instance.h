@@ -59,7 +59,8 @@ class Instance {
 
   /// errors  as Volume::bring_up
   Result<Void> init();
-  /// Stops everything that runs for the instance. Returns false if it was never initialized.
+  /// Stops everything that runs for the instance. Returns false if it was never initialized, and
+  /// with errno EIO if its changes may not be on the disks.
   bool fini();
 
   /// Runs `body(Request&)` on the lane and returns its Result. In a forked child, the first call
@@ -113,7 +114,7 @@ class Instance {
  private:
   friend class SessionUse;
   Result<std::unique_ptr<Session>> begin_session();
-  void end_session(std::unique_ptr<Session> session);
+  Result<Void> end_session(std::unique_ptr<Session> session);
   void forget_session();
   void reopen_after_fork();
 

@@ -15,6 +15,7 @@
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/statedump.h"
+#include "xlators/mount/front/volume_sync.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -327,7 +328,7 @@ void Volume::release_locks() {
   }
 }
 
-void Volume::take_down() {
+Result<Void> Volume::take_down() {
   Shield shield;
   source_.stop();
   hold_requests(Nanos(0));
@@ -340,7 +341,9 @@ void Volume::take_down() {
   }
   files_.clear();
   paused_listings.close_fds();
+  const Result<Void> synced = use_ ? front::sync_volume(graph(), sync_errors, log_) : Void{};
   follower_.stop();
+  return synced;
 }
 
 }  // namespace ashlar::gfapi

@@ -59,9 +59,9 @@ class Volume {
   Result<Void> bring_up();
   /// Waits for the calls in flight, and cancels those that take too long. Suspends.
   void end_calls();
-  /// Ends all calls, closes all files and stops the graph, which sends acknowledged writes to the
-  /// bricks. Suspends.
-  void take_down();
+  /// Ends all calls, closes all files, makes the changes durable, and stops the graph. Suspends.
+  /// errors  those of front::sync_volume()
+  Result<Void> take_down();
   /// Waits until acknowledged writes have reached the bricks. Suspends.
   void catch_up();
 

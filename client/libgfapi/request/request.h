@@ -11,6 +11,7 @@
 #include "client/libgfapi/request/caller.h"
 #include "core/lease.h"
 #include "protocol/fops/gone.h"
+#include "xlators/mount/front/lost_writes.h"
 
 namespace ashlar::gfapi {
 
@@ -55,7 +56,7 @@ class Request {
       TRY_VOID(volume_.held_leases.await_other(graph().top(), call, *lease_id_, op));
     }
     TRY_VOID(volume_.setid_files.before(graph().top(), call, op));
-    Result<typename F::Reply> reply = graph().top().fop(call, op);
+    Result<typename F::Reply> reply = front::send(graph(), call, op);
     if (reply) volume_.setid_files.learn_from(*reply);
     return reply;
   }

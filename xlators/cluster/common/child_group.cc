@@ -172,14 +172,26 @@ bool is_disk_error(Errno code) {
 
 /// The account of the protocol/client below `child`.
 static ledger::Account& brick_account(const Xlator* child, const Fd& fd) {
-  while (!child->children().empty()) child = child->children().front();
-  return ledger::account_of(*fd.inode(), *child);
+  return ledger::account_of(*fd.inode(), ledger::brick_below(*child));
 }
 
 const Error* ChildGroup::known_crash(ChildSet children, const Fd& fd) {
   for (const std::size_t child : children)
     if (const Error* loss = brick_account(children_[child].xlator, fd).due_loss()) return loss;
   return nullptr;
+}
+
+Nanos ChildGroup::lost_since(ChildSet children, const Fd& fd) const {
+  Nanos since = never;
+  for (const std::size_t child : children)
+    since = std::min(since, brick_account(children_[child].xlator, fd).lost_since());
+  return since;
+}
+
+bool ChildGroup::has_unsynced_attributes(const Fd& fd) const {
+  return std::ranges::any_of(children_, [&](const Child& child) {
+    return brick_account(child.xlator, fd).has_unsynced_attributes();
+  });
 }
 
 void ChildGroup::record_sync_elsewhere(ChildSet children, const Fd& fd) {

@@ -16,7 +16,9 @@
 #include "protocol/cluster/missing_file.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/blocking.h"
+#include "protocol/fops/effects.h"
 #include "protocol/lock_keys.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/answers.h"
 #include "xlators/cluster/common/sync_ledger.h"
 
@@ -203,10 +205,15 @@ class ChildGroup {
   /// cost  1 round trip. Suspends.
   template <class F>
   Answers<F> wind_all(ChildSet targets, Call& call, const F& op) {
-    if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      return sync_all(targets, call, op);
-    else
-      return wind_each<F>(targets, call, [&](std::size_t) { return op; });
+    if constexpr (AnyOf<F, Fsync, Fsyncdir>) return sync_all(targets, call, op);
+    Answers<F> answers = wind_each<F>(targets, call, [&](std::size_t) { return op; });
+    if constexpr (ChangesAttributes<F>) {
+      const ChildSet done = succeeded(answers);
+      if (Inode* const object = effects_of(op).object;
+          object && !call.is_internal() && !done.empty() && done != all())
+        missed_changes(*object)->add(all() - done);
+    }
+    return answers;
   }
   /// Sends `make(child)` to each of `targets` in parallel. Bricks near a quota limit can disagree.
   /// If one has accepted the change, the others are told to follow it, so that the copies stay
@@ -255,6 +262,7 @@ class ChildGroup {
       return Void{};
     });
     examine(targets, answers, missed);
+    if constexpr (AnyOf<F, Open, Create, Write>) share_least_disk_room(answers);
     return answers;
   }
   /// Lets the group react to the failures among the answers of `targets`, before the caller counts
@@ -363,8 +371,9 @@ class ChildGroup {
       return answers;
     }
     const ChildSet lost = with_earlier_loss(answers);
-    if (!lost.empty() && !can_restore_from(succeeded(answers) - missed)) {
-      for (const std::size_t child : succeeded(answers) & missed)
+    if (const ChildSet useless = before.since(lost_since(lost, *keep));
+        !lost.empty() && !can_restore_from(succeeded(answers) - useless)) {
+      for (const std::size_t child : succeeded(answers) & useless)
         answers[child] = answers[lost.front()];
       return answers;
     }
@@ -384,12 +393,24 @@ class ChildGroup {
       if (directory_sync::is_internal(*keep)) return answers;
       for (const std::size_t child : done) answers[child].emplace(std::unexpected(*crash));
     }
-    record.clear_after_sync(before);
+    if (!op.datasync || !has_unsynced_attributes(*keep)) record.clear_after_sync(before);
     return answers;
   }
   /// The error of a child that has lost unsynced changes to the object in a crash, and has not
   /// reported that yet, or null. The children may be down.
   const Error* known_crash(ChildSet children, const Fd& fd);
+  /// The time from which any of these children has lost changes to the object.
+  Nanos lost_since(ChildSet children, const Fd& fd) const;
+  bool has_unsynced_attributes(const Fd& fd) const;
+  /// A write fails if too many children are full, whichever reply the caller passes on.
+  template <class AnswersOfFop>
+  static void share_least_disk_room(AnswersOfFop& answers) {
+    std::optional<std::int64_t> least;
+    for (const std::size_t child : succeeded(answers))
+      least = quota_keys::least_disk_room(least, (*answers[child])->xdata);
+    for (const std::size_t child : least ? succeeded(answers) : ChildSet())
+      (*answers[child])->xdata.set_int(quota_keys::disk_room, *least);
+  }
 
   /// The caller of the group may see only success or a lost quorum, so the log keeps the cause.
   void log_disk_error(std::size_t child, std::string_view fop, const Error& error) const;

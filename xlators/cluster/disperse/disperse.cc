@@ -5,6 +5,7 @@ namespace ashlar::disperse {
 
 Disperse::Disperse(Setup setup, Options options)
     : EveryFopXlator<Disperse>(std::move(setup)),
+      ledger::Set(group_),
       DirectoryReader(group_),
       options_(std::move(options)),
       group_(*this, children()),

@@ -32,7 +32,9 @@ concept ReadOfOne = AnyOf<F, Readlink, Access, Getxattr, Fgetxattr>;
 ///          inconsistent fragments.
 /// Cost     1 round trip for a read or change while the lock is held; 2 for the first.
 /// Design   docs/internals/erasure-coding.md
-class Disperse final : public EveryFopXlator<Disperse>, private DirectoryReader {
+class Disperse final : public EveryFopXlator<Disperse>,
+                       public ledger::Set,
+                       private DirectoryReader {
  public:
   using Options = disperse::Options;
   Disperse(Setup setup, Options options);

@@ -35,6 +35,7 @@ std::vector<Xlator*> replicas_among(std::vector<Xlator*> children, const Options
 
 Replicate::Replicate(Setup setup, Options options)
     : EveryFopXlator<Replicate>(std::move(setup)),
+      ledger::Set(group_),
       DirectoryReader(group_),
       options_(std::move(options)),
       group_(*this, replicas_among(children(), options_)),

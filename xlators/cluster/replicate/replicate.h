@@ -35,7 +35,9 @@ concept Unsupported = AnyOf<F, Icreate, Namelink, Getactivelk, Setactivelk>;
 ///          only from children that are not blamed.
 /// Cost     1 round trip for a read, and for a change under a held lock; see Transaction.
 /// Design   docs/internals/replication.md
-class Replicate final : public EveryFopXlator<Replicate>, private DirectoryReader {
+class Replicate final : public EveryFopXlator<Replicate>,
+                        public ledger::Set,
+                        private DirectoryReader {
  public:
   using Options = replicate::Options;
   Replicate(Setup setup, Options options);

@@ -233,6 +233,10 @@ Result<Write::Reply> Stripe::write_at(const Call& caller, const Write& op, FileS
   Write::Reply reply{.written = static_cast<std::uint32_t>(op.data.size()),
                      .prestat = before,
                      .poststat = state.stat};
+  std::optional<std::int64_t> disk_room;
+  for (const auto& answer : answers)
+    disk_room = quota_keys::least_disk_room(disk_room, answer->xdata);
+  if (disk_room) reply.xdata.set_int(quota_keys::disk_room, *disk_room);
   if (const std::optional<std::int64_t> room = least_room(answers)) {
     // A child's figure omits what the other children have accepted recently.
     const auto recent =

@@ -36,7 +36,7 @@ class Accounting final : public EveryFopXlator<Accounting> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     if constexpr (AnyOf<F, Open, Create, Write, Fxattrop, Fstat, Lookup>)
-      if (op.xdata.erase(quota_keys::room)) return serve_with_room(call, op);
+      if (op.xdata.contains(quota_keys::room)) return serve_with_room(call, op);
     return serve(call, op);
   }
 

@@ -48,7 +48,7 @@ struct IndexedInode final : Slot {
 ///          The blame of a replica is on the disk before it is acknowledged. A brick that may have
 ///          lost changes reports that until it is verified; see Recovery.
 /// source   docs/internals/on-disk-format.md
-class Index final : public Xlator {
+class Index final : public Xlator, public checkpoints::Source {
  public:
   struct Options {
     std::string base, watched64 = "trusted.ec.dirty", watched_dirty, watched_pending;
@@ -108,6 +108,11 @@ class Index final : public Xlator {
   void notify(Xlator& from, const Event& event) override;
   Result<Void> reconfigure(const OptionMap& map) override;
   void dump(StateDump& out) const override;
+  bool listen_to_checkpoints(Listener listener) override {
+    recovery_.set_listener(std::move(listener));
+    return recovery_.is_started();
+  }
+  Result<Void> take_checkpoint() override { return recovery_.checkpoint_on_request(); }
 
  private:
   static constexpr std::string_view one_metadata_change{"\0\0\0\0\0\0\0\1\0\0\0\0", 12};

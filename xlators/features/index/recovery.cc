@@ -132,9 +132,7 @@ void Recovery::continue_epochs(const std::optional<RecoveryRecord>& last, bool h
 bool Recovery::announce_epochs() {
   Ipc op{.op = recovery_keys::set_epochs_ipc};
   op.xdata.set_text(recovery_keys::epochs, record_.epochs.encode());
-  op.xdata.set_int(recovery_keys::mark_time, std::max(record_.checkpoint_s, lane_.wall_time().sec));
   if (is_stored_) op.xdata.set_int(recovery_keys::is_stored, 1);
-  if (record_.is_unverified) op.xdata.set_int(recovery_keys::token, record_.token);
   const Shield shield;
   const Result<Ipc::Reply> told = settings_.ask_storage(op);
   if (told || told.error() == Errno::nosys) return true;
@@ -167,6 +165,7 @@ Errno Recovery::become_reverted() {
 
 Result<Void> Recovery::checkpoint(const Dict& command) {
   std::lock_guard turn(mutex_);
+  const Nanos began = lane_.now();
   Result<Void> synced = sync();
   if (const auto compared = command.get_int(recovery_keys::compared);
       compared && *compared >= 0 && *compared < HandleWalk::positions && record_.is_unverified &&
@@ -175,16 +174,36 @@ Result<Void> Recovery::checkpoint(const Dict& command) {
     record_.seconds_left = static_cast<std::uint64_t>(
         std::max<std::int64_t>(command.get_int(recovery_keys::seconds_left).value_or(0), 0));
   }
-  store();  // an older checkpoint on the disk only makes the next recovery longer
+  return complete_checkpoint(began, std::move(synced));
+}
+
+/// Such checkpoints can be frequent, so they begin no new period of the index of recent changes.
+Result<Void> Recovery::checkpoint_on_request() {
+  const Shield shield;
+  const std::uint64_t begun = requested_checkpoints_;
+  const std::lock_guard turn(mutex_);
+  if (record_.is_stopped) return fail(Errno::notconn, {}, "the brick is stopping");
+  if (requested_checkpoints_ != begun) return requested_outcome_;
+  ++requested_checkpoints_;
+  const Nanos began = lane_.now();
+  requested_outcome_ = complete_checkpoint(began, sync(false));
+  return requested_outcome_;
+}
+
+/// The caller holds the mutex. Suspends.
+Result<Void> Recovery::complete_checkpoint(Nanos began, Result<Void> synced) {
+  store();  // if that fails, the outdated record is discarded, or the brick has a known loss
+  if (listener_) listener_(began, synced.has_value());
   return synced;
 }
 
 /// The caller holds the mutex.
-Result<Void> Recovery::sync() {
+Result<Void> Recovery::sync(bool begins_period) {
   check_clock();
   const std::int64_t began_s = lane_.wall_time().sec;
   Ipc begin{.op = recovery_keys::begin_period_ipc};
-  if (const auto begun = settings_.ask_storage(begin); !begun && begun.error() != Errno::nosys)
+  if (const auto begun = begins_period ? settings_.ask_storage(begin) : Ipc::Reply{};
+      !begun && begun.error() != Errno::nosys)
     log_.warning("cannot announce the checkpoint to the brick's storage: {}",
                  describe(begun.error()));
   ++record_.epochs.current;

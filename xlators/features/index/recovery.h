@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "core/xlator.h"
+#include "protocol/recovery/checkpoints.h"
 #include "recovery_file.h"
 #include "xlators/features/common/changed_objects.h"
 
@@ -44,6 +45,10 @@ class Recovery {
   /// Makes the brick unverified for all its objects, because its disk has gone back in time. Then
   /// suspends, and returns the result of storing that state.
   Errno become_reverted();
+
+  /// See checkpoints::Source.
+  void set_listener(checkpoints::Source::Listener listener) { listener_ = std::move(listener); }
+  Result<Void> checkpoint_on_request();
 
   /// Tries again to store the record if the last attempt has failed, because storage/posix refuses
   /// writes to fragments until then. May suspend.
@@ -86,7 +91,8 @@ class Recovery {
   void become_unverified();
   void check_clock();
   void suspect_clock(std::string_view reason);
-  Result<Void> sync();
+  Result<Void> sync(bool begins_period = true);
+  Result<Void> complete_checkpoint(Nanos began, Result<Void> synced);
   Errno store();
   Result<DictReply> list_changes(const Dict& request);
   Result<ChangedObjects> find_changes(const ChangeScan& scan);
@@ -97,6 +103,9 @@ class Recovery {
   RecoveryFile file_;
   RecoveryRecord record_;
   Mutex mutex_;  ///< Orders syncs and updates of the record.
+  checkpoints::Source::Listener listener_;
+  std::uint64_t requested_checkpoints_ = 0;  ///< Counts those that have begun.
+  Result<Void> requested_outcome_;           ///< Of the latest one.
   bool is_started_ = false, has_synced_ = false;
   bool has_unstored_error_ = false;
   bool is_stored_ = true, is_discarded_ = false;  ///< The state of the record on the disk.

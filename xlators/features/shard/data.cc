@@ -7,6 +7,7 @@
 #include "protocol/delegation.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/inode_keys.h"
+#include "protocol/quota_keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
@@ -221,6 +222,10 @@ Result<Write::Reply> Shard::write_at(const Call& caller, const File& file, const
   if (const auto count = answers.front()->xdata.get_int(sync_keys::write_count))
     reply.xdata.set_int(sync_keys::write_count, *count);
   delegation::set_uncacheable(reply.xdata);  // the size is the one that this client saw last
+  std::optional<std::int64_t> disk_room;
+  for (const auto& answer : answers)
+    disk_room = quota_keys::least_disk_room(disk_room, answer->xdata);
+  if (disk_room) reply.xdata.set_int(quota_keys::disk_room, *disk_room);
   if (state.quota_room) reply.xdata.set_int(quota_keys::room, *state.quota_room);
   return reply;
 }

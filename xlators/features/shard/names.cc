@@ -186,6 +186,9 @@ Result<Open::Reply> Shard::handle(Call& call, Open& op) {
     Ftruncate empty{.fd = reply.fd};
     TRY_VOID(handle(call, empty));
   }
+  // The shards can be on other bricks. The reply to the first write has the room of its own.
+  if (reply.xdata.contains(quota_keys::disk_room) && file.state->stat.size >= file.block_size())
+    reply.xdata.set_int(quota_keys::disk_room, 0);
   reply.fd = for_callers(std::move(reply.fd), op.flags);
   return reply;
 }

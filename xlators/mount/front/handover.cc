@@ -13,6 +13,7 @@
 #include "protocol/mount/failed_changes.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/cluster/common/sync_ledger.h"
+#include "xlators/mount/front/lost_writes.h"
 
 namespace ashlar::front {
 namespace {
@@ -168,15 +169,19 @@ bool is_outage(const Error& error) {
          error == Errno::io;
 }
 
-FdPtr unopened_fd(Graph& graph, const Fd& old) {
+FdPtr unopened_fd(Graph& graph, Fd& old) {
   const InodePtr inode = graph.inodes().intern(old.gfid(), old.inode()->type());
-  return FdPtr(new Fd(inode, old.flags(), old.pid()));
+  FdPtr fd(new Fd(inode, old.flags(), old.pid()));
+  take_over_lost_writes(old, *fd);
+  return fd;
 }
 
 Result<FdPtr> open_again(Graph& graph, const FdPtr& unopened) {
   Call call = caller_flags::for_housekeeping({.pid = unopened->pid()});
   const InodePtr inode = unopened->inode();
-  return open_by_gfid(graph, call, inode, unopened->flags(), inode->is_dir());
+  TRY(FdPtr fd, open_by_gfid(graph, call, inode, unopened->flags(), inode->is_dir()));
+  take_over_lost_writes(*unopened, *fd);
+  return fd;
 }
 
 bool has_unwritten_changes(Graph& graph, const Gfid& file) {
@@ -228,7 +233,7 @@ Result<Void> sync_for_handover(Graph& graph, const FdPtr& fd) {
   Call call = caller_flags::for_housekeeping({.pid = fd->pid()});
   Fsync sync{.fd = fd};
   sync.xdata.set_int(DictKey(last_fsync), 1);
-  TRY_VOID(graph.top().fop(call, sync));
+  TRY_VOID(send(graph, call, sync));
   return Void{};
 }
 
@@ -273,6 +278,7 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
                describe(fd.error()));
     return fd;
   }
+  take_over_lost_writes(*old, **fd);
   if (const Result<Void> moved = move_locks(old, *fd, locks); !moved) {
     log_.error(
         "a POSIX lock on {} is lost in the graph switch: {}; the file descriptor now fails with "
@@ -293,6 +299,8 @@ void Handover::sync(const FdPtr& old) {
   const Error& error = synced.error();
   log_.warning("fsync of {} before the graph switch: {}", file.text(), describe(error));
   has_lost_writes_ = had_changes;
+  if (had_changes)
+    fail_writes(*old, Error(Errno::io, {}, "earlier writes have failed in a graph switch"));
   if (SyncErrors::is_disk_error(error.code))
     sync_errors_.record(file, error.code, error.detail);
   else if (had_changes)

@@ -21,7 +21,7 @@ inline constexpr Nanos reopen_interval = std::chrono::seconds(1);
 /// Whether a file that could not be opened for this reason can be once its bricks are back.
 bool is_outage(const Error& error);
 /// Returns an fd that stands for the file of `old` on `graph`, and that no translator has opened.
-FdPtr unopened_fd(Graph& graph, const Fd& old);
+FdPtr unopened_fd(Graph& graph, Fd& old);
 /// Opens the file of such an fd. Suspends.
 /// errors  as open_by_gfid
 Result<FdPtr> open_again(Graph& graph, const FdPtr& unopened);

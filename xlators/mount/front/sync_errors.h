@@ -52,6 +52,7 @@ class SyncErrors {
     }
     return outcome;
   }
+  std::size_t size() const { return errors_.size(); }
   bool contains(const Gfid& file) const { return errors_.contains(file); }
   std::vector<std::pair<Gfid, Errno>> all() const {
     std::vector<std::pair<Gfid, Errno>> codes;

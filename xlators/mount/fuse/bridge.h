@@ -61,7 +61,6 @@ struct Handle {
   bool awaits_brick = false;     ///< It is broken until its brick is back, see Reopener.
   /// An error that the sync before a restart or graph switch has received for the application.
   Errno write_error = Errno::ok;
-  bool has_failed_write = false;  ///< With that error, which fsync or close must still report.
 
   /// The error of a request on a broken handle.
   Errno refusal() const {

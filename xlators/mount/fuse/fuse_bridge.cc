@@ -3,6 +3,7 @@
 
 #include <mutex>
 
+#include "xlators/mount/front/volume_sync.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"
 
@@ -31,11 +32,11 @@ void FuseBridge::close() { impl_->close(); }
 const FuseHandshake& FuseBridge::handshake() const { return impl_->handshake(); }
 int FuseBridge::device() const { return impl_->device(); }
 
-void FuseBridge::drain() {
-  if (!impl_->recorder_.may_lose_closed_files()) return;
+Result<Void> FuseBridge::drain() {
   const Shield shield;
   const std::lock_guard turn(impl_->graph_change_);
-  impl_->graph_->graph->catch_up();
+  if (!impl_->graph_) return Void{};
+  return front::sync_volume(*impl_->graph_->graph, impl_->sync_errors_, impl_->log_);
 }
 
 Result<Descriptor> FuseBridge::hold(int directory) {

@@ -55,8 +55,8 @@ class FuseBridge {
   void unmount(Nanos grace);
   /// Ends every request and closes the session. Suspends.
   void close();
-  /// Waits for the acknowledged changes that no close(2) has waited for. Suspends.
-  void drain();
+  /// Waits until the acknowledged changes are on the disks; see front::sync_volume(). Suspends.
+  Result<Void> drain();
 
   // Passing the mount to another process (docs/internals/client-restart.md). `directory` is the
   // mount's open state directory.

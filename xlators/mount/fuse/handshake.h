@@ -17,6 +17,7 @@ inline constexpr std::uint64_t extended = std::uint64_t{1} << 30;
 inline constexpr std::uint64_t direct_io_allow_mmap = std::uint64_t{1} << 36;
 inline constexpr std::uint64_t has_resend = std::uint64_t{1} << 39;
 inline constexpr std::uint64_t allow_idmap = std::uint64_t{1} << 40;
+inline constexpr std::uint64_t has_syncfs = std::uint64_t{1} << 44;
 }  // namespace init_flags
 
 /// A request includes its header, and a reply does not.

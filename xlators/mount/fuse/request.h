@@ -9,6 +9,7 @@
 
 #include "core/graph.h"
 #include "protocol/fops/gone.h"
+#include "xlators/mount/front/lost_writes.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/identity/caller.h"
 
@@ -138,7 +139,7 @@ class Request {
  private:
   template <class F>
   Result<typename F::Reply> send_once(F& op) {
-    Result<typename F::Reply> reply = graph().top().fop(call_, op);
+    Result<typename F::Reply> reply = front::send(graph(), call_, op);
     if constexpr (InodeWrite<F>) changed(op);
     if constexpr (EntryWrite<F>) record_parents(op, reply);
     if (!reply && reply.error() == Errno::io) name_fop(op, reply.error());

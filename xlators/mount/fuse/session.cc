@@ -8,13 +8,16 @@
 #include <algorithm>
 #include <cstdarg>
 #include <cstring>
+#include <mutex>
 
 #include "core/check.h"
+#include "xlators/mount/front/volume_sync.h"
 #include "xlators/mount/fuse/atime_flags.h"
 #include "xlators/mount/fuse/brick_search.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/handshake.h"
 #include "xlators/mount/fuse/meta/operations.h"
+#include "xlators/mount/fuse/ops/file_system.h"
 #include "xlators/mount/fuse/request.h"
 #include "xlators/mount/fuse/request_reader.h"
 #include "xlators/mount/fuse/restart/device.h"
@@ -49,6 +52,7 @@ fuse_lowlevel_ops operations_of(const MountOptions& options) {
   add_entry_operations(ops);
   add_attr_operations(ops);
   add_file_operations(ops);
+  add_file_system_operations(ops);
   add_range_operations(ops);
   add_dir_operations(ops, options.use_readdirp);
   add_xattr_operations(ops);
@@ -151,7 +155,8 @@ Result<std::string> Bridge::process_init(const std::string& request) {
   TRY(const std::string whole, capture_init_reply(session_, request));
   std::string body = whole.substr(sizeof(fuse_out_header));
   if (!is_initialised_ || body.size() < sizeof(fuse_init_out)) return whole;
-  std::uint64_t wanted = FUSE_PARALLEL_DIROPS | (options_.idmap ? init_flags::allow_idmap : 0);
+  std::uint64_t wanted = FUSE_PARALLEL_DIROPS | init_flags::has_syncfs |
+                         (options_.idmap ? init_flags::allow_idmap : 0);
   if (options_.direct_io == MountOptions::DirectIo::on) wanted |= init_flags::direct_io_allow_mmap;
   const std::uint64_t offered = flags_of_init_request(request);
   if (options_.idmap && (offered & init_flags::allow_idmap) == 0)
@@ -271,9 +276,10 @@ void Bridge::serve(IoBuf bytes) {
   if (!is_initialised_) return answer_init(bytes);
   if (refuse_if_repeated(device(), bytes.bytes())) return;
   requests_.spawn([this, request = std::move(bytes)] {
+    const IoBuf for_libfuse = is_syncfs(request) ? syncfs_as_statfs(request) : request;
     fuse_buf one{};
-    one.mem = request.data();
-    one.size = request.size();
+    one.mem = for_libfuse.data();
+    one.size = for_libfuse.size();
     current_request_ = &request;
     fuse_session_process_buf(session_, &one);
   });
@@ -326,6 +332,10 @@ void Bridge::close() {
   listings_.close();
   handles_.clear();
   free_handles_.clear();
+  if (graph_) {
+    const std::lock_guard turn(graph_change_);
+    (void)front::sync_volume(*graph_->graph, sync_errors_, log_);  // only the log is left to tell
+  }
   nodes_.clear();
   graph_.reset();
   offload([this] {

@@ -21,11 +21,12 @@
 
 #include "core/xlator.h"
 #include "protocol/compound_keys.h"
+#include "protocol/quota_keys.h"
 #include "xlators/performance/new-files/new_file.h"
 
 namespace ashlar::new_files {
 
-class NewFiles final : public EveryFopXlator<NewFiles> {
+class NewFiles final : public EveryFopXlator<NewFiles>, public unwritten::Buffer {
  public:
   using EveryFopXlator<NewFiles>::EveryFopXlator;
   using EveryFopXlator<NewFiles>::fop;
@@ -65,6 +66,12 @@ class NewFiles final : public EveryFopXlator<NewFiles> {
 
   void catch_up() override { finish_all(); }
   void fini() override { finish_all(); }
+  Result<Void> write_out() override {
+    const std::uint64_t failures = failures_;
+    finish_all();
+    if (failures_ == failures) return Void{};
+    return raise(Errno::io, "the data or the attributes of a new file were not stored");
+  }
 
  private:
   static constexpr Nanos hold_time_max = std::chrono::milliseconds(100);
@@ -88,7 +95,7 @@ class NewFiles final : public EveryFopXlator<NewFiles> {
 
   std::vector<FdPtr> pending_;  ///< The files whose changes are held or being sent.
   unwritten::Losses losses_;
-  std::uint64_t removals_ = 0;
+  std::uint64_t removals_ = 0, failures_ = 0;
   bool expects_attributes_ = false;  ///< The last new file had some, so data is held too.
 };
 
@@ -101,9 +108,9 @@ Result<Create::Reply> NewFiles::fop(Call& call, Create& op) {
   const std::optional<Gfid> gfid = op.xdata.get_gfid(keys::gfid_req);
   const std::uint64_t removals = removals_;
   TRY(Create::Reply reply, next(call, op));
-  // Near a quota, a write must report its own failure.
+  // Near a quota or the end of a disk, a write must report its own failure.
   constexpr std::int64_t room_min = 1 << 20;
-  if (reply.xdata.get_int(quota_keys::room).value_or(room_min) < room_min) return reply;
+  if (quota_keys::room_in(reply.xdata).value_or(room_min) < room_min) return reply;
   // The owner differs if the bricks map the caller to another user.
   if (!is_plain || gfid != reply.stat.gfid || reply.stat.uid != call.uid ||
       (reply.stat.mode & 07000) != 0 || find(reply.fd->inode().get()))
@@ -166,7 +173,8 @@ void NewFiles::send(NewFile& file) {
   if (Result<Void> done = send_changes(file); !done) {
     log_.warning("<gfid:{}>: the data or the attributes of the new file were not stored: {}",
                  file.stat.gfid.text(), describe(done.error()));
-    file.error = std::move(done).error();
+    ++failures_;
+    file.error = unwritten::as_loss(std::move(done).error());
     file.loss = losses_.add(file.stat.gfid);
   }
   file.data = std::string();

@@ -7,7 +7,7 @@
 //           later write, fsync or flush of the descriptor that made it. O_SYNC and O_DSYNC writes
 //           are not acknowledged early. With flush-behind, a flush is acknowledged early too,
 //           unless a failure is already known or the file was locked, because closing it releases
-//           the locks. A write that may exceed a quota is not acknowledged early.
+//           the locks. A write that may not fit into a quota or a disk is not acknowledged early.
 // Cost      a write: no wait for the round trip, one fiber, and one copy if it is at most 32 KiB. A
 //           fop on a file without unwritten data: one slot lookup.
 #include <fcntl.h>
@@ -20,6 +20,7 @@
 #include "core/xlator.h"
 #include "protocol/cluster/locations.h"
 #include "protocol/mount/unwritten.h"
+#include "protocol/quota_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
 
 namespace ashlar::write_behind {
@@ -37,7 +38,9 @@ concept PassesBy = AnyOf<F, Getxattr, Fgetxattr, Opendir, Readdir, Statfs, Acces
 
 }  // namespace
 
-class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
+class WriteBehind final : public EveryFopXlator<WriteBehind>,
+                          public Outlet,
+                          public unwritten::Buffer {
  public:
   struct Options {
     bool flush_behind = false;
@@ -116,6 +119,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   }
   void catch_up() override;
   void fini() override { catch_up(); }
+  Result<Void> write_out() override;
   void dump(StateDump& out) const override;
 
  private:
@@ -131,7 +135,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   template <class F>
   Result<typename F::Reply> open(Call& call, F& op);
   bool may_answer_early(const Write& op) const;
-  bool may_exceed_quota(const Write& op) const;
+  bool may_not_fit(const Write& op) const;
   static const InodePtr& file_of(const Truncate& op) { return op.loc.inode; }
   static const InodePtr& file_of(const Ftruncate& op) { return op.fd->inode(); }
   WriteQueue* find_queue(const InodePtr& inode) const {
@@ -147,7 +151,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   Result<Flush::Reply> flush(Call& call, Flush& op, WriteQueue& queue);
   void flush_later(const Call& call, const Flush& op);
   void end_flush(WriteQueue& queue);
-  void data_lost(Fd& fd, std::int32_t pid, const Error& error) override;
+  void data_lost(Fd& fd, std::int32_t pid, const Error& cause) override;
   Result<Void> take_loss(Fd& fd);
   Result<Void> take_loss_for_sync(Fd& fd);
 
@@ -161,8 +165,10 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>, public Outlet {
   };
   struct FdState final : Slot {
     std::optional<Loss> loss;
-    /// The bytes that the file's quotas left at the last reply; empty if it has no quota.
-    std::optional<std::int64_t> quota_room;
+    /// The bytes that the quotas and the disks left for the file at `room_at`; empty if the bricks
+    /// do not tell.
+    std::optional<std::int64_t> room;
+    Nanos room_at{0};
   };
   FdState* find_state(Fd& fd) const { return fd.slots().get<FdState>(index()); }
 
@@ -236,6 +242,13 @@ Result<Void> WriteBehind::wait_all_written() {
   return Void{};
 }
 
+Result<Void> WriteBehind::write_out() {
+  Result<Void> written;
+  for (const InodePtr& inode : unwritten_files())
+    if (Result<Void> done = wait_written<Ftruncate>(inode); written) written = std::move(done);
+  return written;
+}
+
 /// As wait_all_written(), but no failed write is left that could overwrite the data of the lock's
 /// next holder. Such a write gets a few retries, and its descriptor then reports the loss.
 /// Suspends.
@@ -253,7 +266,8 @@ Result<Void> WriteBehind::drain_before_unlock() {
   return Void{};
 }
 
-void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& error) {
+void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& cause) {
+  const Error error = unwritten::as_loss(cause);
   std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
   if (!loss || loss->has_failed_write) loss = Loss{error, pid, losses_.add(fd.gfid())};
   std::erase_if(unsynced_losses_, [this](const auto& one) { return !losses_.contains(one.first); });
@@ -278,38 +292,50 @@ Result<Void> WriteBehind::take_loss_for_sync(Fd& fd) {
   return Void{};
 }
 
-// --- Quota --------------------------------------------------------------------------------------
+// --- Room ---------------------------------------------------------------------------------------
 
 template <class F>
 Result<typename F::Reply> WriteBehind::open(Call& call, F& op) {
   if ((op.flags & O_ACCMODE) != O_RDONLY) op.xdata.set_int(quota_keys::room, 1);
   Result<typename F::Reply> reply = next(call, op);
   if (!reply) return reply;
-  if (const std::optional<std::int64_t> room = reply->xdata.get_int(quota_keys::room))
-    reply->fd->slots().template get_or_make<FdState>(index()).quota_room = room;
+  if (const std::optional<std::int64_t> room = quota_keys::room_in(reply->xdata)) {
+    auto& state = reply->fd->slots().template get_or_make<FdState>(index());
+    state.room = room;
+    state.room_at = lane().now();
+  }
   return reply;
 }
 
 Result<Write::Reply> WriteBehind::write_through(Call& call, Write& op) {
   FdState* const state = find_state(*op.fd);
-  const bool has_quota = state && state->quota_room;
+  const bool knows_room = state && state->room;
   const FdPtr keep = op.fd;
-  if (has_quota) op.xdata.set_int(quota_keys::room, 1);
-  TRY(Write::Reply reply, next(call, op));
-  if (has_quota) state->quota_room = reply.xdata.get_int(quota_keys::room);
-  may_sync_early_ = reply.xdata.erase(sync_keys::write_count);
+  if (knows_room) op.xdata.set_int(quota_keys::room, 1);
+  Result<Write::Reply> reply = next(call, op);
+  if (knows_room && reply) {
+    state->room = quota_keys::room_in(reply->xdata).value_or(*state->room);
+    state->room_at = lane().now();
+  } else if (knows_room && (reply.error() == Errno::nospc || reply.error() == Errno::dquot)) {
+    state->room = 0;
+  }
+  if (reply) may_sync_early_ = reply->xdata.erase(sync_keys::write_count);
   return reply;
 }
 
-/// Many programs, shells among them, ignore the result of close. They notice a full quota only if
-/// the write itself fails.
-bool WriteBehind::may_exceed_quota(const Write& op) const {
+/// Many programs, shells among them, ignore the result of close. They notice a full quota or disk
+/// only if the write itself fails. Other clients use the room too, so it shrinks with its age.
+bool WriteBehind::may_not_fit(const Write& op) const {
   constexpr std::uint64_t rounding_bytes = 64 << 10;  // to blocks, and to stripes of disperse
+  constexpr std::uint64_t fill_bytes_per_s = std::uint64_t{4} << 30;
   const FdState* const state = find_state(*op.fd);
-  if (!state || !state->quota_room) return false;
+  if (!state || !state->room) return false;
   const WriteQueue* const queue = find_queue(op.fd->inode());
-  return op.data.size() + (queue ? queue->unwritten() : 0) + rounding_bytes >
-         static_cast<std::uint64_t>(*state->quota_room);
+  const auto age_s = static_cast<std::uint64_t>(
+      std::chrono::floor<std::chrono::seconds>(lane().now() - state->room_at).count());
+  return op.data.size() + (queue ? queue->unwritten() : 0) + rounding_bytes +
+             age_s * fill_bytes_per_s >
+         static_cast<std::uint64_t>(*state->room);
 }
 
 // --- Writing ------------------------------------------------------------------------------------
@@ -318,7 +344,7 @@ bool WriteBehind::may_answer_early(const Write& op) const {
   if (options_.pass_through || op.data.empty() || op.fd->is_anonymous() || !op.xdata.empty())
     return false;
   const int flags = op.fd->flags() | static_cast<int>(op.flag);
-  if (flags & (O_SYNC | O_DSYNC) || may_exceed_quota(op)) return false;
+  if (flags & (O_SYNC | O_DSYNC) || may_not_fit(op)) return false;
   return !(options_.strict_direct && flags & O_DIRECT);
 }
 

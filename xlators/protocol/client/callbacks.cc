@@ -1,5 +1,6 @@
 // Turns the brick's callbacks into events for the translators above.
 #include "protocol/keys.h"
+#include "protocol/recovery/checkpoints.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -53,6 +54,10 @@ void ProtocolClient::handle_callback(std::uint32_t procedure, XdrReader& body) {
       return;
     case lag::notice_procedure:
       if (const auto m = xdr::read<msg::SetvolumeRequest>(body)) lag_.handle_notice(m->dict.dict);
+      return;
+    case checkpoints::notice_procedure:
+      if (const auto m = xdr::read<msg::SetvolumeRequest>(body))
+        checkpoints_.handle_notice(m->dict.dict);
       return;
     default:
       // The other callbacks are for management connections, or come from a newer brick. A callback

@@ -13,6 +13,7 @@
 #include "rpc/client.h"
 #include "rpc/codec/glfs4.h"
 #include "rpc/tls/options.h"
+#include "xlators/protocol/client/checkpoint_watch.h"
 #include "xlators/protocol/client/count_exchange.h"
 #include "xlators/protocol/client/lag.h"
 #include "xlators/protocol/client/lock_delegations.h"
@@ -58,9 +59,11 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   void dump(StateDump& out) const override;
   void take_over(Xlator& old) override {
     unsynced_.take_over(static_cast<ProtocolClient&>(old).unsynced_);
+    checkpoints_.take_over(static_cast<ProtocolClient&>(old).checkpoints_);
   }
   bool reveals_crashes() const override { return !boot_id_.empty(); }
   Nanos lost_at() const override { return session_ && session_->is_open() ? never : lost_at_; }
+  Result<Void> take_checkpoint(Nanos deadline) override { return checkpoints_.take(deadline); }
 
   /// cost  1 round trip
   template <class F>
@@ -74,6 +77,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   void handle_callback(std::uint32_t procedure, XdrReader& body);
 
  private:
+  friend class CheckpointWatch;
   friend class CountExchange;
   friend class LagWatch;
   friend class LockDelegations;
@@ -130,7 +134,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   template <class F>
   bool may_replay(const F& op) const;
   template <class F>
-  void count_unsynced_change(const F& op);
+  void count_unsynced_change(const Call& call, const F& op, Dict* reply);
   /// Returns the brick's cache epoch, or an empty string if it has none. Suspends.
   /// errors  notconn, timedout: the brick did not answer
   Result<std::string> ask_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
@@ -232,6 +236,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   LockDelegations lock_delegations_{*this};
   LagWatch lag_{*this};
   UnsyncedChanges unsynced_{*this};
+  CheckpointWatch checkpoints_{*this};
   CountExchange counts_{*this};
   const Xlator* set_ = nullptr;  ///< The nearest ancestor that is replicate or disperse.
   RequestSlots request_slots_;

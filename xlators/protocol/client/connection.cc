@@ -88,6 +88,8 @@ void ProtocolClient::fini() {
   if (rpc_) rpc_->stop();
   session_ = {};
   counts_.disconnected();
+  checkpoints_.release_all();
+  unsynced_.stop();
 }
 
 Result<Void> ProtocolClient::reconfigure(const OptionMap& options) {
@@ -319,6 +321,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   ++connection_count_;
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
+  checkpoints_.connected();
   reopen_all(session_);
   lock_delegations_.return_lost(connection);
   if (reopens && is_ashlar(peer_))

@@ -9,6 +9,7 @@
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/fops/blocking.h"
+#include "protocol/fops/effects.h"
 #include "protocol/lock_keys.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/recovery/requests.h"
@@ -36,9 +37,6 @@ Payload payload_of(const F& op) {
   else
     return {};
 }
-
-template <class F>
-constexpr bool changes_data = AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill>;
 
 /// Whether the request is part of a change that is wrong if it leaves out a subvolume.
 template <class F>
@@ -285,7 +283,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (VerifiedBeforeResend<F> || std::same_as<F, Write>) {
       if (is_in_doubt && is_logged(op)) {
         auto resolved = resolve_lost_reply(connection, call, op, claim);
-        if (resolved && *resolved) count_unsynced_change(op);
+        if (resolved && *resolved) count_unsynced_change(call, op, nullptr);
         if (resolved && (*resolved || connection->is_open())) return *std::move(resolved);
         if (!connection->is_open()) continue;
         is_in_doubt = false;
@@ -316,7 +314,8 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     if constexpr (AnyOf<F, Readdir, Readdirp>)
       if (options_.has_left) return outdated();
     if constexpr (AnyOf<F, Fsync, Fsyncdir>)
-      if (outcome) TRY_VOID(unsynced_.record_sync(call, *op.fd, changes, outcome->xdata));
+      if (outcome)
+        TRY_VOID(unsynced_.record_sync(call, *op.fd, changes, op.datasync, outcome->xdata));
     if constexpr (std::same_as<F, Fsync>)
       if (!outcome) unsynced_.record_sync_error(op, outcome.error());
     if constexpr (std::same_as<F, Ipc>) unsynced_.record_query(op, outcome);
@@ -528,7 +527,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
   if constexpr (AnyOf<F, Mkdir, Readdir, Readdirp>)
     if (Dict decision = delegation::attached::decision_in(reply.xdata); !decision.empty())
       notify_parents(CacheInvalidation{.xdata = std::move(decision)});
-  count_unsynced_change(op);
+  count_unsynced_change(call, op, &reply.xdata);
   return Void{};
 }
 
@@ -552,25 +551,28 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
   return fd;
 }
 
-/// Counts an acknowledged change that is not durable yet.
+/// Counts an acknowledged change that an fsync promises to make durable. The counters and xattrs of
+/// the translators are not among these, except for the size of a sharded file. `reply` is null
+/// if the reply to the change was lost.
 template <class F>
-void ProtocolClient::count_unsynced_change(const F& op) {
+void ProtocolClient::count_unsynced_change(const Call& call, const F& op, Dict* reply) {
+  const Effects effects = effects_of(op);
+  for (const Loc* name : {effects.added, effects.removed})
+    if (name != nullptr) unsynced_.record_change(name->parent);
+  bool changes_data = effects.data.has_value();
+  bool changes_attributes = ChangesAttributes<F> && !call.is_internal();
   if constexpr (std::same_as<F, Write>) {
-    if (!is_synchronous(op)) unsynced_.record_change(op.fd->inode());
-  } else if constexpr (changes_data<F>) {
-    if ((op.fd->flags() & O_DSYNC) == 0) unsynced_.record_change(op.fd->inode());
+    changes_data = !is_synchronous(op);
+    changes_attributes = op.xdata.contains(compound_keys::then_setattr);
+  } else if constexpr (AnyOf<F, Ftruncate, Fallocate, Discard, Zerofill>) {
+    changes_data = (op.fd->flags() & O_DSYNC) == 0;
   } else if constexpr (AnyOf<F, Xattrop, Fxattrop>) {
-    if (changes_sharded_size(op.dict)) unsynced_.record_change(InodePtr(target_inode(op)));
-  } else if constexpr (std::same_as<F, CopyFileRange>) {
-    unsynced_.record_change(op.to->inode());
-  } else if constexpr (std::same_as<F, Truncate>) {
-    unsynced_.record_change(op.loc.inode);
-  } else if constexpr (AnyOf<F, Rename, Link>) {
-    if constexpr (std::same_as<F, Rename>) unsynced_.record_change(op.from.parent);
-    unsynced_.record_change(op.to.parent);
-  } else if constexpr (EntryWriteOrPut<F>) {
-    unsynced_.record_change(op.loc.parent);
+    changes_data = changes_sharded_size(op.dict);
   }
+  if (effects.object != nullptr && (changes_data || changes_attributes))
+    unsynced_.record_change(InodePtr(effects.object), changes_attributes);
+  if constexpr (ChangesObject<F> || ChangesNames<F> || AnyOf<F, Xattrop, Fxattrop, Ipc>)
+    reply != nullptr ? checkpoints_.record_time(*reply) : checkpoints_.ask_for_time();
 }
 
 }  // namespace ashlar::client

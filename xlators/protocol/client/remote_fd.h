@@ -23,6 +23,9 @@ struct RemoteInode final : Slot {
   bool was_locked = false;
   std::uint64_t sync_receipt = 0;       ///< See lost_writes::receipt_key; 0 if none is in use.
   std::shared_ptr<LastSync> last_sync;  ///< Null unless it may spare another sync.
+  /// The number of the latest change while CheckpointWatch keeps the inode, and otherwise 0.
+  std::uint64_t last_change = 0;
+  Nanos kept_since{0};
 };
 
 /// A file that the client has opened on the brick. It lives in the fd's slot, so a fiber that

@@ -3,21 +3,25 @@
 
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/cluster/lost_writes.h"
+#include "xlators/cluster/common/redundant_bricks.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
 
-void UnsyncedChanges::record_change(const InodePtr& inode) {
+void UnsyncedChanges::record_change(const InodePtr& inode, bool has_attributes) {
   ledger::Account& known = client_.account(*inode);
-  known.record_change(client_.lane().now());
-  known.unchecked_since = std::min(known.unchecked_since, client_.lane().now());
+  const Nanos now = client_.lane().now();
+  has_attributes ? known.record_attribute_change(now) : known.record_change(now);
+  known.unchecked_since = std::min(known.unchecked_since, now);
+  known.is_redundant = client_.is_redundant_;
+  client_.checkpoints_.keep(inode);
 }
 
 Result<Void> UnsyncedChanges::record_sync(const Call& call, Fd& fd, std::uint64_t changes,
-                                          Dict& reply_xdata) {
+                                          bool is_data_only, Dict& reply_xdata) {
   ledger::Account& known = client_.account(*fd.inode());
   const bool is_heal = call.pid == pids::self_heal;
-  known.record_sync(changes);
+  known.record_sync(changes, is_data_only);
   if (!is_heal) known.unchecked_since = known.has_unsynced_changes() ? client_.lane().now() : never;
   // The loss must be reported to the application, so a translator's own sync does not consume it.
   if (directory_sync::is_internal(fd)) {
@@ -57,7 +61,7 @@ void UnsyncedChanges::add_sync_receipt(const Call& call, Fsync& op) {
 void UnsyncedChanges::record_sync_error(const Fsync& op, Error& error) {
   if (!error.xdata.erase(lost_writes::receipt_key)) return;
   client_.remote(*op.fd->inode()).sync_receipt = 0;
-  client_.account(*op.fd->inode()).unchecked_since = never;
+  client_.account(*op.fd->inode()).record_failed_write_back();
   RemoteFd* const own = client_.remote(*op.fd);
   if (own == nullptr || !own->has_other_sync_failed)
     for (const RemoteFdPtr& fd : client_.fds_of(op.fd->gfid())) fd->has_other_sync_failed = true;
@@ -109,8 +113,15 @@ void UnsyncedChanges::check_for_crash(const Cache& before, Nanos lost_at) {
     return;
   client_.request_slots_.distrust_log();  // what it lists as applied may be undone
   const Error error = crash_error().error();
+  const CheckpointWatch& checkpoints = client_.checkpoints_;
+  root_ = client_.inodes().root();
+  ++ledger::Ledger::of(*root_).crashes;
   client_.inodes().for_each([&](Inode& inode) {
-    if (auto* known = ledger::find_account(inode, client_)) known->record_crash(error, lost_at);
+    ledger::Account* const known = ledger::find_account(inode, client_);
+    if (known == nullptr) return;
+    known->record_crash(error, lost_at, checkpoints.uncovered_since(inode),
+                        !checkpoints.is_active() && !known->has_cached_changes(lost_at));
+    ledger::cancel_hidden_losses(client_.graph(), inode);
   });
 }
 

@@ -17,11 +17,12 @@ class UnsyncedChanges {
  public:
   explicit UnsyncedChanges(ProtocolClient& client) : client_(client) {}
 
-  void record_change(const InodePtr& inode);
+  void record_change(const InodePtr& inode, bool has_attributes = false);
   /// Records a successful sync that covers the first `changes` changes of the inode.
   /// Sets recovery_keys::earlier_loss in `reply_xdata` if a later sync has to report a loss.
   /// errors  io: the brick had lost earlier changes in a crash
-  Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, Dict& reply_xdata);
+  Result<Void> record_sync(const Call& call, Fd& fd, std::uint64_t changes, bool is_data_only,
+                           Dict& reply_xdata);
   /// These bracket an FSYNC, so that a write-back error is not lost with its reply.
   void add_sync_receipt(const Call& call, Fsync& op);
   void record_sync_error(const Fsync& op, Error& error);
@@ -33,6 +34,7 @@ class UnsyncedChanges {
   Result<Void> check_cache_epoch(const ConnectionPtr& connection, Nanos deadline);
   /// Does the same for the changes that `old` has recorded in the previous graph.
   void take_over(const UnsyncedChanges& old);
+  void stop() { root_ = {}; }
 
  private:
   /// What a handshake has shown about the brick's cache. The strings are empty where unknown.
@@ -47,6 +49,7 @@ class UnsyncedChanges {
   ProtocolClient& client_;
   Cache cache_;  ///< At the last complete handshake.
   Nanos took_over_at_ = Nanos::min();
+  InodePtr root_;  ///< Keeps Ledger::crashes in memory after a crash.
 };
 
 }  // namespace ashlar::client

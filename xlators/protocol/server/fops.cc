@@ -208,6 +208,8 @@ std::optional<Result<Ipc::Reply>> answer_ipc(Server& server, Session& session,
   if (op.op == seal::set_ipc) return server.seal().set(server.lane());
   if (op.op == late_clients::query_ipc) return server.find_late_client(op);
   if (op.op == lag::check_ipc) return server.serve_check(call, op);
+  if (op.op == checkpoints::time_ipc || op.op == checkpoints::take_ipc)
+    return server.checkpoints().answer(session, op);
   return std::nullopt;
 }
 
@@ -430,6 +432,17 @@ void report_if_opened_late(Server& server, const Session& session, const Call& c
   server.report_retired_source(*opened.fd->inode());
 }
 
+/// Counters do not make the brick busy, because a client lowers them a while after its last change.
+/// Heal syncs what it has changed.
+template <class F>
+void record_change(Server& server, Session& session, const Call& call, const F& op, Dict& reply) {
+  if constexpr (std::same_as<F, Open>)
+    if ((op.flags & O_TRUNC) == 0) return;
+  server.checkpoints().add_time(session, reply);
+  if (!AnyOf<F, Xattrop, Fxattrop> && call.pid != pids::self_heal)
+    server.checkpoints().record_change();
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -482,6 +495,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
     if (outcome) report_if_retired(server, *op, *outcome);
   if constexpr (std::same_as<F, Open>)
     if (outcome) report_if_opened_late(server, session, call.caller(), *outcome, retired_before);
+  if constexpr (ChangesObject<F> || ChangesNames<F> || AnyOf<F, Xattrop, Fxattrop>)
+    if (outcome) record_change(server, session, call.caller(), *op, outcome->xdata);
   // Return shared buffers before the reply, so that they are free for the client's next request.
   if constexpr (requires { op->data; }) op->data = Payload();
   Payload bulk;

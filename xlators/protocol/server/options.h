@@ -27,6 +27,7 @@ struct Options {
   int keepalive_count = 9;
   Seconds user_timeout{42};
   Seconds lag_timeout{lag::default_timeout_s};
+  std::string checkpoints = "all";
   Size window;
   std::uint32_t outstanding_limit = 64;
   bool allow_insecure = true;
@@ -83,6 +84,8 @@ struct Options {
           "Seconds after which the disk counts as stalled, and a silent daemon that blocks others "
           "is disconnected; 0: never")
           .range(0, 1013),
+      key("ashlar.checkpoints", &Options::checkpoints, "For tests: which checkpoints are taken")
+          .one_of("all|requested|periodic"),
       key("tcp-window-size", &Options::window, "Size of socket buffers; 0 leaves the system's")
           .also("transport.tcp-window-size"),
       key("rpc.outstanding-rpc-limit", &Options::outstanding_limit,

@@ -119,6 +119,8 @@ Result<Void> Server::init() {
   start_lead();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
   stall_watch_.start();
+  checkpoints_.restrict_to(options_.checkpoints);
+  checkpoints_.start();
   if (wanted.kind == Endpoint::Kind::tcp || wanted.kind == Endpoint::Kind::rdma)
     rpc_->limit_pending({.count_max = 2048, .timeout = std::chrono::minutes(1)});
   return listen(wanted);
@@ -130,6 +132,7 @@ void Server::fini() {
   if (rpc_) rpc_->stop();
   if (lead_) lead_->stop();
   rpc_.reset();
+  checkpoints_.stop();
   relay_.stop();
 }
 
@@ -187,6 +190,7 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   inodes().set_lru_max(options_.inode_lru_limit);
   groups_.clear();
   stall_watch_.set_timeout(std::chrono::seconds(options_.lag_timeout.count));
+  checkpoints_.restrict_to(options_.checkpoints);
   configure_relay(std::move(peers));
   configure_lead();
   rpc_->connection_options().outstanding_max = options_.outstanding_limit;

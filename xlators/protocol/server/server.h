@@ -17,6 +17,7 @@
 #include "rpc/tls/options.h"
 #include "xlators/protocol/server/added_replicas.h"
 #include "xlators/protocol/server/auth.h"
+#include "xlators/protocol/server/checkpoint_notices.h"
 #include "xlators/protocol/server/identity.h"
 #include "xlators/protocol/server/lead/lead.h"
 #include "xlators/protocol/server/options.h"
@@ -112,6 +113,7 @@ class Server final : public Xlator,
   Ipc::Reply find_late_client(const Ipc& query);
   const AddedReplicas& added_replicas() const { return added_replicas_; }
   StallWatch& stall_watch() { return stall_watch_; }
+  CheckpointNotices& checkpoints() { return checkpoints_; }
   Throttle& throttle() { return throttle_; }
   Seal& seal() { return seal_; }
   RequestLog& request_log() { return request_log_; }
@@ -197,6 +199,7 @@ class Server final : public Xlator,
   GroupCache groups_;
   Throttle throttle_{*this};
   StallWatch stall_watch_{*this, nursery_, rpc_};
+  CheckpointNotices checkpoints_{*this, nursery_, rpc_};
   Relay relay_{lane(), name(), std::bind_front(&Server::is_brick_of_volume, this),
                std::bind_front(&Server::check_brick_id, this),
                std::bind_front(&Server::answer_partner, this)};

@@ -125,6 +125,8 @@ struct Session final : Slot {
   std::size_t throttled = 0;
   std::size_t exempted = 0;  ///< The same for calls that have waited for a later message.
   WriteOrder writes;
+  /// The latest checkpoints::time that the client has got, until a checkpoint has begun after it.
+  std::optional<Nanos> awaits_checkpoint_after;
   /// The value of sync_keys::write_count; empty for a client of GlusterFS.
   std::optional<std::int64_t> write_count;
   CallInProgress* calls = nullptr;  ///< Newest first.

@@ -163,6 +163,8 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
         brick_->salvage().make_room(wanted, *settings);
       });
   }
+  // The key must not become an xattr of a new file, or pass for the name of one.
+  [[maybe_unused]] const bool asks_for_room = op.xdata.erase(quota_keys::room);
   const bool needs_commit = changes_metadata(op);
   if (needs_commit) commits_.begin_change();
   Result<typename F::Reply> reply = serve_and_sync(call, op);
@@ -175,6 +177,10 @@ Result<typename F::Reply> Posix::every(Call& call, F& op) {
   if constexpr (ChangesData<F> || std::same_as<F, Truncate>)
     if (reply && brick_->file_system().counts_blocks_late)
       reply->xdata.set_int(late_blocks::key, 1);
+  if constexpr (AnyOf<F, Open, Create, Write>)
+    if (reply && asks_for_room)
+      reply->xdata.set_int(quota_keys::disk_room,
+                           room_.room_after(new_bytes, brick_->root(), *settings_, log_));
   if constexpr (AnyOf<F, Read, Seek, Rchecksum>) {
     if (op.fd) check_write_back(op.fd->gfid());
   } else if constexpr (std::same_as<F, Lookup>) {

@@ -1,13 +1,11 @@
 // Start, stop and reconfiguration of the brick, and its background tasks: writing times, checking
 // the reserve, emptying the landfill, and expiring salvage and deleted files.
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "core/graph.h"
 #include "core/process.h"
 #include "core/report.h"
-#include "core/usable_space.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/brick/own_damage.h"
 #include "protocol/recovery/clock_jump.h"
@@ -31,21 +29,6 @@ std::map<std::string, std::string> bad_file_fields(const Brick& brick, const Gfi
   if (const auto paths = gfid_to_path(brick, brick.handle(gfid), st, gfid, {"\0", 1}))
     fields["path"] = paths->substr(0, paths->find('\0'));
   return fields;
-}
-
-/// True if the usable free space has shrunk to storage.reserve.
-bool is_reserve_reached(int fd, const Settings& settings, const Log& log) {
-  struct statvfs st;
-  if (::fstatvfs(fd, &st) != 0) {
-    log.warning("cannot read the brick's free space, so storage.reserve is not enforced: {}",
-                describe(last_errno()));
-    return false;
-  }
-  const std::uint64_t usable = st.f_bfree - unusable_blocks(st);
-  if (settings.reserve_bytes > 0) return usable * st.f_bsize <= settings.reserve_bytes;
-  return settings.reserve_percent > 0 &&
-         static_cast<double>(usable) <=
-             static_cast<double>(st.f_blocks) * settings.reserve_percent / 100;
 }
 
 }  // namespace

@@ -16,7 +16,8 @@ posix_sources = files(
   'data/copy_range.cc', 'data/reopen.cc', 'entry/stray.cc', 'data/loss_records.cc', 'disk_progress.cc',
   'entry/sorted_directories.cc', 'backend/file_system.cc', 'fragments/undo_slots.cc',
   'recent/recent_index.cc', 'recent/listing.cc', 'backend/name_changes.cc', 'entry/held_files.cc',
-  'metadata/zero_counters.cc', 'fragments/requests.cc', 'backend/file_copy.cc', 'entry/deleted_files.cc')
+  'metadata/zero_counters.cc', 'fragments/requests.cc', 'fragments/tail_checksum.cc',
+  'backend/file_copy.cc', 'backend/free_space.cc', 'entry/deleted_files.cc')
 posix_deps = [core_dep, isal_dep, dependency('libxxhash'), dependency('libcrypto')]
 
 posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_check.cc',

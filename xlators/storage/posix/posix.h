@@ -24,6 +24,7 @@
 #include "protocol/brick/disk_waits.h"
 #include "protocol/local_file.h"
 #include "xlators/storage/posix/backend/backend.h"
+#include "xlators/storage/posix/backend/free_space.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/data/journal_commits.h"
@@ -585,6 +586,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::map<Gfid, DeletedFile> deleted_;
   Semaphore change_permits_{changes_max};
   std::uint64_t bytes_in_flight_ = 0;  ///< The space that the running changes may allocate.
+  RoomMeter room_;
   std::unordered_map<ino_t, Object*> by_ino_;
   std::uint64_t ino_generation_ = 0;  ///< Counts the insertions into by_ino_.
   disk_waits::Gauge lookup_gauge_;

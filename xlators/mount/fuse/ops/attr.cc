@@ -1,4 +1,4 @@
-// Operations on attributes: getattr, setattr, readlink, access, statfs.
+// Operations on attributes: getattr, setattr, readlink, access.
 #include <unistd.h>
 
 #include "xlators/mount/front/posix_forms.h"
@@ -185,15 +185,6 @@ Result<Void> access(Request& request, fuse_ino_t id, int mask) {
   return Void{};
 }
 
-Result<Void> statfs(Request& request, fuse_ino_t id) {
-  TRY(InodePtr inode, request.inode(id == 0 ? NodeTable::root_id : id));
-  Statfs op{.loc = Loc::of(std::move(inode))};
-  TRY(Statfs::Reply reply, request.send(op));
-  const struct statvfs out = front::to_statvfs(reply.statfs);
-  request.with([&](fuse_req_t raw) { fuse_reply_statfs(raw, &out); });
-  return Void{};
-}
-
 }  // namespace
 
 void add_attr_operations(fuse_lowlevel_ops& ops) {
@@ -201,7 +192,6 @@ void add_attr_operations(fuse_lowlevel_ops& ops) {
   ops.setattr = operation<&setattr>;
   ops.readlink = operation<&readlink>;
   ops.access = operation<&access>;
-  ops.statfs = operation<&statfs>;
 }
 
 }  // namespace ashlar::fuse

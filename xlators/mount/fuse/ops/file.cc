@@ -42,21 +42,11 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
 constexpr const char* earlier_write_failure =
     "earlier writes failed during a restart of the client or a graph switch";
 
-/// Returns Handle::write_error for one write, and keeps it: the kernel splits a large write, and
-/// turns the error of a later part into a short count.
-Result<Void> show_write_error(Bridge& bridge, const fuse_file_info& info) {
-  Handle* handle = bridge.find_handle(info.fh);
-  if (!handle || handle->write_error == Errno::ok || std::exchange(handle->has_failed_write, true))
-    return Void{};
-  return fail(handle->write_error, "fuse", earlier_write_failure);
-}
-
-/// Returns Handle::write_error, if the handle has one, and clears it.
+/// Returns Handle::write_error, if the handle has one, and clears it. Writes go on failing.
 Result<Void> take_write_error(Bridge& bridge, const fuse_file_info& info) {
   Handle* handle = bridge.find_handle(info.fh);
   if (!handle || handle->write_error == Errno::ok) return Void{};
   const Errno code = std::exchange(handle->write_error, Errno::ok);
-  handle->has_failed_write = false;
   bridge.recorder_.handle_changed(*handle);
   return fail(code, "fuse", earlier_write_failure);
 }
@@ -152,9 +142,10 @@ Result<Void> match_append_flag(Request& request, const fuse_file_info& info, Wri
   Bridge& bridge = request.bridge();
   Handle& handle = *bridge.find_handle(info.fh);  // the kernel releases it only after its writes
   Result<FdPtr> other = handle.fd == first ? handle.other_fd : FdPtr();
-  if (!*other)
-    other = front::open_again(
-        request.graph(), FdPtr(new Fd(first->inode(), first->flags() ^ O_APPEND, first->pid())));
+  const FdPtr second =
+      *other ? *other : FdPtr(new Fd(first->inode(), first->flags() ^ O_APPEND, first->pid()));
+  front::take_over_lost_writes(*first, *second);
+  if (!*other) other = front::open_again(request.graph(), second);
   // WORM permits no second writer, and older bricks cannot open a deleted file again. The kernel
   // has put the end of the file into the offset.
   if (wanted != 0 && !other && (is_gone(other) || other.error() == Errno::rofs)) return Void{};
@@ -175,7 +166,6 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
                    std::size_t size, off_t offset, fuse_file_info* info) {
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
-  TRY_VOID(show_write_error(request.bridge(), *info));
   TRY_VOID(request.drop_setid(id));
   const auto start =
       static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());
@@ -211,7 +201,12 @@ void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t
                     fuse_file_info* info) {
   Request request(raw);
   const Result<Void> outcome = write(request, id, request.received(), data, size, offset, info);
-  if (!outcome) request.fail(outcome.error().code);
+  if (outcome) return;
+  // A client that takes the mount over after a crash must know of the loss too.
+  if (const Handle* handle = request.bridge().find_handle(info->fh);
+      handle && front::has_lost_writes(*handle->fd))
+    request.bridge().recorder_.handle_changed(*handle);
+  request.fail(outcome.error().code);
 }
 
 Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {

@@ -8,6 +8,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
 #include "xlators/mount/front/handover.h"
+#include "xlators/mount/front/lost_writes.h"
 #include "xlators/mount/fuse/request.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
 #include "xlators/mount/fuse/restart/reopen.h"
@@ -208,6 +209,9 @@ void Pause::complete_writes(Work& work) {
       const bool had_changes = front::has_unwritten_changes(graph, file.fd->gfid());
       if (const Result<Void> synced = front::sync_for_handover(graph, file.fd); !synced)
         keep_sync_error(file, synced.error(), had_changes);
+      if (const Handle* handle = bridge_.find_handle(file.handle);
+          handle && front::has_lost_writes(*handle->fd))
+        bridge_.recorder_.handle_changed(*handle);
     }
     if (!work.is_abandoned && file.has_locks)
       work.lockinfo.emplace(file.handle, front::read_lockinfo(graph, file.fd));
@@ -228,6 +232,7 @@ void Pause::keep_sync_error(const OpenFile& file, const Error& error, bool had_c
   Handle* handle = bridge_.find_handle(file.handle);
   if (!handle || handle->fd != file.fd || (is_unreachable && !had_changes)) return;
   handle->write_error = error.code;
+  front::fail_writes(*handle->fd, error);
   bridge_.recorder_.handle_changed(*handle);
 }
 

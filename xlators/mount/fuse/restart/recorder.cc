@@ -6,6 +6,7 @@
 #include "core/graph_walk.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/front/handover.h"
+#include "xlators/mount/front/lost_writes.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
 
@@ -117,17 +118,20 @@ void Recorder::node_forgotten(const Node& node) {
 
 void Recorder::handle_changed(const Handle& handle) {
   if (!table_ || handle.node == 0) return;  // the kernel does not know those of ImplicitOpens
-  const HandleRow row{.flags = flag_if(handle.is_dir, HandleRow::is_dir) |
-                               flag_if(handle.was_flushed, HandleRow::was_flushed) |
-                               flag_if(handle.writes_directly, HandleRow::writes_directly) |
-                               flag_if(handle.has_lost_writes, HandleRow::has_lost_writes) |
-                               flag_if(handle.awaits_brick, HandleRow::awaits_brick),
-                      .id = handle.id,
-                      .node = handle.node,
-                      .open_flags = handle.fd->flags(),
-                      .pid = handle.fd->pid(),
-                      .broken = handle.broken,
-                      .write_error = handle.write_error};
+  const HandleRow row{
+      .flags = flag_if(handle.is_dir, HandleRow::is_dir) |
+               flag_if(handle.was_flushed, HandleRow::was_flushed) |
+               flag_if(handle.writes_directly, HandleRow::writes_directly) |
+               flag_if(handle.has_lost_writes, HandleRow::has_lost_writes) |
+               flag_if(handle.awaits_brick, HandleRow::awaits_brick),
+      .id = handle.id,
+      .node = handle.node,
+      .open_flags = handle.fd->flags(),
+      .pid = handle.fd->pid(),
+      .broken = handle.broken,
+      .write_error = handle.write_error == Errno::ok && front::has_lost_writes(*handle.fd)
+                         ? Errno::io
+                         : handle.write_error};
   table_->store(place_of(places_.handles, handle.id), row);
 }
 

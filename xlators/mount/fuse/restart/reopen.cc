@@ -5,6 +5,7 @@
 
 #include "protocol/caller_flags.h"
 #include "xlators/mount/front/handover.h"
+#include "xlators/mount/front/lost_writes.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {
@@ -22,7 +23,10 @@ void run_in_parallel(std::size_t count, const std::function<void(std::size_t)>& 
 
 Result<FdPtr> reopen(Bridge& bridge, const FdPtr& old, bool is_dir) {
   Call call = caller_flags::for_housekeeping({.pid = old->pid()});
-  return front::open_by_gfid(*bridge.graph_->graph, call, old->inode(), old->flags(), is_dir);
+  TRY(FdPtr fd,
+      front::open_by_gfid(*bridge.graph_->graph, call, old->inode(), old->flags(), is_dir));
+  front::take_over_lost_writes(*old, *fd);
+  return fd;
 }
 
 /// A brick may not have noticed yet that the process which had the locks has ended.

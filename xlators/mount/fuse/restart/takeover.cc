@@ -8,6 +8,7 @@
 #include "protocol/mount/state_directory.h"
 #include "protocol/mount/successor.h"
 #include "xlators/mount/front/handover.h"
+#include "xlators/mount/front/lost_writes.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/restart/device.h"
 #include "xlators/mount/fuse/restart/graph_options.h"
@@ -99,6 +100,9 @@ void Takeover::restore_handles(const TableContents& table) {
                        .has_lost_writes = (row.flags & HandleRow::has_lost_writes) != 0,
                        .awaits_brick = (row.flags & HandleRow::awaits_brick) != 0,
                        .write_error = row.write_error});
+    if (row.write_error != Errno::ok)
+      front::fail_writes(*handles.back().fd,
+                         Error(row.write_error, "fuse", "earlier writes have failed"));
   }
   bridge_.restore_handles(std::move(handles));
   for (const LockRow& row : table.locks) {

@@ -149,6 +149,8 @@ class SimGroup {
                      {"auth.addr./brick.allow", "*"}},
                     {"/brick"}});
     if (plan_.server_options) spec.back().options.merge(plan_.server_options(brick));
+    // The tests remove recent changes from the bricks, which no checkpoint may have covered.
+    spec.back().options.try_emplace("ashlar.checkpoints", "requested");
     one.graph = ashlar::start_graph(lane_, loader_, spec);
     one.directory.forget_times();
   }

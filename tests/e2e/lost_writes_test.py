@@ -1,0 +1,199 @@
+"""Programs that never call fsync learn of a loss, or lose nothing (docs/reference/durability.md)."""
+
+import errno
+import os
+import random
+import signal
+
+from lib.case import expect_errno, only_ashlar, quick
+from lib.disks import DiskVolume
+from lib.gfapi_client import GfapiClient
+from lib.shell import run, wait_for
+
+MIB = 1 << 20
+
+
+def content(name, size=100_000):
+    return random.Random(name).randbytes(size)
+
+
+def start(box, form, checkpoints="requested"):
+    """Unless a test needs it, an idle brick must not save the writes that the test wants to lose."""
+    node = box.node()
+    only_ashlar(node, "does not know what a brick has lost")
+    volume = DiskVolume.on_disks(node, form, checkpoints=checkpoints)
+    return volume, node.mount(node, volume.name)
+
+
+def all_lose_power(volume):
+    """The journals are ahead of the data, as they are a few seconds after a write."""
+    for disk in volume.disks:
+        disk.commit_journal()
+    volume.lose_power(*range(len(volume.bricks)))
+    volume.restore_power(*range(len(volume.bricks)))
+
+
+def check_files(volume, names):
+    mount = volume.node.mount(volume.node, volume.name)
+    assert {name for name in names if (mount / name).read_bytes() != content(name)} == set()
+
+
+def wait_until_stored(volume, size):
+    wait_for("the writes on the bricks", lambda: any((brick / "file").stat().st_size >= size
+                                                     for brick in volume.bricks if (brick / "file").exists()))
+
+
+def a_writer_fails_after_a_power_loss(box, form):
+    volume, mount = start(box, form)
+    fd = os.open(mount / "file", os.O_WRONLY | os.O_CREAT)
+    volume.sync()
+    os.write(fd, content("first", 2 * MIB))
+    os.close(os.dup(fd))  # sends the buffered writes
+    all_lose_power(volume)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    for _ in range(2):
+        expect_errno(errno.EIO, os.write, fd, b"more")
+    expect_errno(errno.EIO, os.fsync, fd)
+    expect_errno(errno.EIO, os.write, fd, b"more")
+    expect_errno(errno.EIO, os.close, fd)
+    (mount / "file").write_bytes(content("file"))
+    check_files(volume, ["file"])
+
+
+@quick
+def test_a_writer_fails_after_a_power_loss_replica3(box):
+    a_writer_fails_after_a_power_loss(box, "replica3")
+
+
+def test_a_writer_fails_after_a_power_loss_distribute(box):
+    a_writer_fails_after_a_power_loss(box, "distribute")
+
+
+def test_a_writer_fails_after_a_power_loss_disperse(box):
+    a_writer_fails_after_a_power_loss(box, "disperse")
+
+
+def a_writer_goes_on_after_the_loss_of_one_brick(box, form):
+    volume, mount = start(box, form)
+    data = content("file")
+    with open(mount / "file", "wb", buffering=0) as file:
+        file.write(data[:50_000])
+        os.close(os.dup(file.fileno()))
+        volume.lose_power(0)
+        volume.restore_power(0)
+        volume.wait_for_bricks(mount, len(volume.bricks))
+        file.write(data[50_000:])
+    check_files(volume, ["file"])
+
+
+def test_a_writer_goes_on_after_the_loss_of_one_brick_replica3(box):
+    a_writer_goes_on_after_the_loss_of_one_brick(box, "replica3")
+
+
+def test_a_writer_goes_on_after_the_loss_of_one_brick_disperse(box):
+    a_writer_goes_on_after_the_loss_of_one_brick(box, "disperse")
+
+
+def test_a_write_through_libgfapi_fails_after_a_power_loss(box):
+    volume, _ = start(box, "single")
+    with GfapiClient(volume.node, volume.node, volume.name) as client:
+        assert client.ask("open", "file") == "ok"
+        volume.sync()
+        assert client.ask("write", "file", "x" * 200_000) == "ok"
+        wait_until_stored(volume, 200_000)
+        all_lose_power(volume)
+        assert client.ask("mkdir", "connected") == "ok"
+        assert [client.ask("write", "file", "more"), client.ask("close", "file")] == ["EIO", "EIO"]
+
+
+def test_fsync_reports_lost_attributes(box):
+    volume, mount = start(box, "replica3")
+    (mount / "file").write_bytes(b"data")
+    fd = os.open(mount / "file", os.O_RDONLY)
+    os.fsync(fd)
+    volume.sync()
+    os.fchmod(fd, 0o600)
+    volume.lose_power(0, 1, 2)
+    volume.restore_power(0, 1, 2)
+    volume.wait_for_bricks(mount, 3)
+    expect_errno(errno.EIO, os.fsync, fd)
+    os.close(fd)
+
+
+def umount_makes_files_durable(box, form):
+    volume, mount = start(box, form)
+    names = [f"file{number}" for number in range(10)]
+    for name in names:
+        (mount / name).write_bytes(content(name))
+    client = mount.client_pid()
+    run(["umount", mount.path])
+    try:
+        os.kill(client, signal.SIGKILL)  # as a shutdown may
+    except ProcessLookupError:
+        pass  # it has ended by itself
+    box.mounts.remove(mount)
+    all_lose_power(volume)
+    check_files(volume, names)
+
+
+def test_umount_makes_files_durable_2x3(box):
+    umount_makes_files_durable(box, "2x3")
+
+
+def test_umount_makes_files_durable_disperse(box):
+    umount_makes_files_durable(box, "disperse")
+
+
+def test_glfs_fini_makes_files_durable(box):
+    volume, _ = start(box, "replica3")
+    with GfapiClient(volume.node, volume.node, volume.name) as client:
+        assert [client.ask("grow", "file", 1), client.ask("fini")] == ["ok", "ok"]
+    all_lose_power(volume)
+    assert (volume.node.mount(volume.node, volume.name) / "file").read_bytes() == b"g" * MIB
+
+
+def test_glfs_fini_reports_the_loss_of_a_closed_file(box):
+    volume, _ = start(box, "single")
+    with GfapiClient(volume.node, volume.node, volume.name) as client:
+        assert client.ask("grow", "file", 1) == "ok"
+        all_lose_power(volume)
+        assert [client.ask("mkdir", "connected"), client.ask("fini")] == ["ok", "EIO"]
+
+
+def test_an_idle_brick_saves_its_changes(box):
+    volume, mount = start(box, "single", checkpoints="all")
+    (mount / "file").write_bytes(content("file"))
+    marker = content("file")[-64:]
+    wait_for("the data on the disk", lambda: marker in volume.disks[0].image.read_bytes(), timeout_s=20, poll_s=1)
+    mount.abandon()
+    all_lose_power(volume)
+    check_files(volume, ["file"])
+
+
+def appends_fail_on_a_full_volume(box, form):
+    volume, mount = start(box, form, checkpoints="all")
+    (mount / "records").touch()
+    run(["dd", "if=/dev/zero", f"of={mount / 'filler'}", "bs=1M"], check=False)
+    kept = b""
+    for number in range(400):  # the last blocks of the disk take some records
+        record = content(str(number), 20_000)
+        fd = os.open(mount / "records", os.O_WRONLY | os.O_APPEND)
+        try:
+            os.write(fd, record)
+        except OSError as error:
+            assert error.errno == errno.ENOSPC
+            break
+        finally:
+            os.close(fd)
+        kept += record
+    else:
+        raise AssertionError("the volume is not full")
+    assert (mount / "records").read_bytes()[:len(kept)] == kept
+
+
+def test_appends_fail_on_a_full_volume_replica3(box):
+    appends_fail_on_a_full_volume(box, "replica3")
+
+
+def test_appends_fail_on_a_full_volume_disperse(box):
+    appends_fail_on_a_full_volume(box, "disperse")
