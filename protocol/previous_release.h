@@ -27,6 +27,13 @@ inline constexpr KeyName peer_counts{"ashlar.peer-counts"};
 inline constexpr KeyName names_with_trash{"ashlar.names.with-trash"};
 /// In the reply to the RENEW of a lease.
 inline constexpr KeyName accepts_attached{"ashlar.delegation.accepts-attached"};
+/// In the status of an S3 gateway.
+inline constexpr KeyName obeys_bucket_settings{"obeys_bucket_settings"};
+/// Members of JSON objects: in a brick's status of its name records, in Raft's `appended`, and with
+/// the value false in the question whether a brick is lost.
+inline constexpr const char* undoes_trash = "undoes_trash";
+inline constexpr const char* takes_pieces = "takes_pieces";
+inline constexpr const char* inspects_files = "inspects_files";
 
 inline void add_client_flags(Dict& request) {
   for (const KeyName flag :
@@ -46,6 +53,11 @@ inline void add_brick_flags(const Dict& request, Dict& reply) {
 }
 
 // --- Signs of a peer that sends no level ---------------------------------------------------------
+
+/// Members of JSON objects that early releases lack: in glusterd's invitation to a pool, and in a
+/// brick's status of admission. The previous release reads both.
+inline constexpr const char* sign_of_prober = "port";
+inline constexpr const char* sign_of_brick_process = "can_squash_grants";
 
 /// Takes the reply to SETVOLUME. Returns nothing for a brick that must be refused.
 inline std::optional<PeerKind> kind_of_brick(const Dict& reply) {

@@ -72,9 +72,9 @@ class Scripts(unittest.TestCase):
     def test_the_demo_builds_unless_recent_packages_are_installed(self):
         self.replace("tools/check-machine")
         self.replace("tools/install-deps", "exit 9")
-        for state, words, builds in (("installed 0.10.0", [], False), ("installed 0.3.0", [], False),
-                                     ("installed 0.2.0", [], True), ("config-files 0.4.0", [], True),
-                                     ("installed 0.4.0", ["--from-source"], True)):
+        for state, words, builds in (("installed 0.10.0", [], False), ("installed 0.5.0", [], False),
+                                     ("installed 0.4.0", [], True), ("config-files 0.5.0", [], True),
+                                     ("installed 0.5.0", ["--from-source"], True)):
             self.replace("bin/dpkg-query", f"echo {state}")
             _, calls = self.call(9, "tools/demo", "--dir", "demo", *words)
             self.assertEqual("install-deps --demo" not in calls, builds, state)

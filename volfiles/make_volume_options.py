@@ -59,8 +59,8 @@ def initialiser(fields):
         f"OptionScope::{scope if scope != 'all' else 'cluster'}",
         *(str(name in flags).lower() for name in BOOLEANS), quoted(text + EFFECTS[effect]),
         f"OptionSupport::{SUPPORT[effect]}", quoted(reason["text"]), str(reason.get("blocks_start", False)).lower(),
-        quoted("".join(SEPARATORS.get(flag, "") for flag in flags)), str(int(pool_version.removesuffix("-if-on"))),
-        str(pool_version.endswith("-if-on")).lower(), f"CloneValue::{clone}", column(deletes), column(switches_off),
+        quoted("".join(SEPARATORS.get(flag, "") for flag in flags)), str(int(pool_version)),
+        f"CloneValue::{clone}", column(deletes), column(switches_off),
     ]
     return "{" + ", ".join(parts) + "},\n"
 

@@ -81,7 +81,7 @@ Result<std::string> respell_quantity(const VolumeOption& option, Measure measure
   return is_plain_number && !validate_option(option, *stored) ? std::string(value) : *stored;
 }
 
-/// Converts the sizes in "128KiB" or "*.img:1 MiB,*:128K". Clients of earlier releases read them.
+/// Converts the sizes in "128KiB" or "*.img:1 MiB,*:128K". The stored value has no blanks.
 std::string respell_block_sizes(std::string_view value) {
   std::vector<std::string> rules;
   for (const auto part : std::views::split(value, ',')) {

@@ -82,7 +82,6 @@ struct VolumeOption {
   bool blocks_start;                // a volume that has this unbuilt feature on must not be served
   std::string_view list_separator;  // empty unless the value is a list
   std::uint32_t pool_version;
-  bool is_off_in_any_version;  // only switching it on needs `pool_version`
   CloneValue clone_value;
   std::string_view deletes;       // what a value that retains less deletes, or empty
   std::string_view switches_off;  // comma list of features

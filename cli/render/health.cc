@@ -99,8 +99,7 @@ std::string heal_line(const Json& volume, const Json& heal) {
                                ? fmt::format("{} to copy at {}/s", human_size(real(heal, "bytes")),
                                              human_size(real(heal, "bytes_per_s")))
                                : fmt::format("{} files to heal", number(volume, "heal_files"));
-  // An earlier release does not report this.
-  const bool is_lower_bound = heal.value("is_lower_bound", false);
+  const bool is_lower_bound = flag(heal, "is_lower_bound");
   return fmt::format("heal of {}: {}, {} files at risk{}{}\n", text(volume, "name"), work,
                      number(heal, "at_risk"), time_left_suffix(number(heal, "seconds_left")),
                      is_lower_bound ? " (at least: heal has not examined all files yet)" : "");
@@ -116,7 +115,6 @@ std::string task_lines(const Json& volume) {
         fmt::format("{} of {}: {} files scanned, {} moved ({}){}{}\n", text(task, "kind"), name,
                     number(task, "scanned"), number(task, "files"), human_size(real(task, "bytes")),
                     task_progress_suffix(task), time_left_suffix(number(task, "time_left_s")));
-  if (!volume.contains("walks")) return lines;  // an earlier release reports none
   for (const Json& walk : list(volume, "walks"))
     lines += fmt::format("{} of {}: {}% done{}\n", printable(text(walk, "kind")), name,
                          number(walk, "percent"), time_left_suffix(number(walk, "seconds_left")));
@@ -147,8 +145,7 @@ std::string releases_in_use(const Json& report) {
   std::map<std::string, std::size_t> nodes;
   for (const Json& node : list(report, "nodes")) {
     if (text(node, "state") != "online") continue;
-    const std::string& version = text(node, "version");
-    ++nodes[version.empty() ? "unknown" : printable(version)];
+    ++nodes[printable(text(node, "version"))];
   }
   if (nodes.size() <= 1) return nodes.empty() ? "unknown" : nodes.begin()->first;
   std::vector<std::string> parts;
@@ -256,9 +253,8 @@ std::string render_text_health(const Json& report, bool has_colors, bool is_deta
     ++online;
     if (flag(node, "is_checked")) continue;
     notes += fmt::format(
-        "The checks of 'gluster doctor' on {} are not included: {}.\n",
-        printable(text(node, "name")),
-        text(node, "version").empty() ? "it runs an older release" : "they have not finished yet");
+        "The checks of 'gluster doctor' on {} are not included: they have not finished yet.\n",
+        printable(text(node, "name")));
   }
   for (const Json& volume : list(report, "volumes")) {
     volumes.push_back(volume_row(volume));

@@ -51,8 +51,7 @@ class Contents {
   const Directory& bin() const { return bin_; }
   /// The number of entries that could not be read. Each has been reported.
   std::size_t unreadable() const { return unreadable_; }
-  /// A path of the object; empty if it does not exist or is out of the caller's reach. A mount of
-  /// an earlier release returns all paths, separated by colons.
+  /// A path of the object; empty if it does not exist or is out of the caller's reach.
   Result<std::string> paths_of(const Gfid& gfid) const;
   /// The path of the item's entry, for system calls.
   std::string entry_path(const Item& item) const {

@@ -36,7 +36,7 @@ bool is_link_to(const Contents& contents, const Item& link, const Item& file) {
 }
 
 /// Asks features/recycle to use the record of `removal`. Returns false if it leaves the work to
-/// this program: the mount is of an earlier release, or the caller may not put the directory there.
+/// this program: the mount is one of GlusterFS, or the caller may not put the directory there.
 Result<bool> ask_mount(const Directory& directory, KeyName request, const Contents& contents,
                        const Item& removal) {
   const std::string record = contents.path_in_bin(removal), name(request.text);
@@ -49,22 +49,6 @@ Result<bool> ask_mount(const Directory& directory, KeyName request, const Conten
 bool has_unfinished_mode(const Directory& directory) {
   struct stat now{};
   return ::fstat(directory.fd(), &now) == 0 && (now.st_mode & 01777) == unfinished_mode;
-}
-
-/// Returns every part of the list that may be one path. A mount of an earlier release joins several
-/// paths with colons, and the name of a directory may end with a colon too.
-std::vector<std::string_view> possible_paths(std::string_view list) {
-  std::vector<std::size_t> ends;
-  for (std::size_t at = list.find(":/"); at != std::string_view::npos; at = list.find(":/", at + 1))
-    ends.push_back(at);
-  ends.push_back(list.size());
-  std::vector<std::string_view> paths;
-  for (std::size_t colons = 0; colons < ends.size() && !list.empty(); ++colons)
-    for (std::size_t first = 0; first + colons < ends.size(); ++first) {
-      const std::size_t begin = first == 0 ? 0 : ends[first - 1] + 1;
-      paths.push_back(list.substr(begin, ends[first + colons] - begin));
-    }
-  return paths;
 }
 
 }  // namespace
@@ -306,16 +290,14 @@ Result<Void> Restore::make_link(const Item& item) {
   const std::string& name = item.entry.name;
   if (const Result<ino_t> there = inode_at(parent->fd(), name))
     return *there == file ? Result<Void>() : name_is_taken();
-  TRY(const std::string paths, contents_.paths_of(item.record.stat.gfid));
-  for (const std::filesystem::path other : possible_paths(paths)) {
-    const Result<Directory> from = mount_.child(other.parent_path().string());
-    if (!from || inode_at(from->fd(), other.filename()) != file) continue;
-    if (::linkat(from->fd(), other.filename().c_str(), parent->fd(), name.c_str(), 0) != 0)
-      return system_error();
-    ++counts_.files;
-    return Void{};
-  }
-  return fail(Errno::noent, {}, "it was a hard link to a file that is gone or out of reach");
+  TRY(const std::filesystem::path other, contents_.paths_of(item.record.stat.gfid));
+  const Result<Directory> from = mount_.child(other.parent_path().string());
+  if (other.empty() || !from || inode_at(from->fd(), other.filename()) != file)
+    return fail(Errno::noent, {}, "it was a hard link to a file that is gone or out of reach");
+  if (::linkat(from->fd(), other.filename().c_str(), parent->fd(), name.c_str(), 0) != 0)
+    return system_error();
+  ++counts_.files;
+  return Void{};
 }
 
 }  // namespace ashlar::recycle

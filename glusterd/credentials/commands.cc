@@ -40,8 +40,8 @@ Json confirmed_reply(Services& services, const std::string& volume = "") {
 Outcome<Void> check_nobody_loses_access(const AccessSurvey& survey) {
   if (const auto missing = unconfirmed_in(survey); !missing.empty())
     return refuse(
-        fmt::format("cannot check the clients of {}. Start what is down and restart "
-                    "bricks of an earlier release, or use 'gluster pool secure force'",
+        fmt::format("cannot check the clients of {}. Start what is down, "
+                    "or use 'gluster pool secure force'",
                     fmt::join(missing, ", ")));
   if (survey.strangers.empty()) return Void{};
   return refuse(fmt::format(
@@ -116,17 +116,6 @@ Json reply_on_grants(Services& services, const std::string& volume) {
   return reply;
 }
 
-/// A brick of an earlier release would refuse the new rules, and with them every later revocation.
-/// Suspends.
-Outcome<Void> check_bricks_can_squash(Services& services, const std::string& volume) {
-  const std::set<std::string> older = survey_access(services, volume).unable_to_squash;
-  if (older.empty()) return Void{};
-  return refuse(fmt::format("root-squash is not available while these processes run an earlier "
-                            "release: {}. Restart them first",
-                            fmt::join(older, ", ")),
-                cli_protocol::op_errno::not_supported);
-}
-
 Outcome<Json> authorize_client(Services& services, const Fields& fields) {
   AddGrant command;
   Grant& grant = command.grant;
@@ -139,7 +128,6 @@ Outcome<Json> authorize_client(Services& services, const Fields& fields) {
   }
   grant.created_s = services.lane.wall_time().sec;
   TRY_VOID(services.cluster.preview(command));
-  if (grant.squashes_root) TRY_VOID(check_bricks_can_squash(services, command.volume));
   TRY_VOID(ensure_authority(services));
   const TlsIdentity authority{access_of(services).authority_certificate,
                               access_of(services).authority_key};

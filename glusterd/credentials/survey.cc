@@ -59,8 +59,6 @@ Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
     const admission::Rules rules =
         has_authority ? services.access.rules_of(server.volume) : admission::Rules{};
     if (text_in(answer, "rules") != rules.encode()) found.late.insert(server.label);
-    if (answer.contains("rules") && !flag_in(answer, "can_squash_grants"))
-      found.unable_to_squash.insert(server.label);
     for (const Json& client : list_in(answer, "clients")) {
       const std::string proof = text_in(client, "proof");
       if (text_in(client, "process") == "rebalance" && flag_in(client, "has_password"))
@@ -79,8 +77,7 @@ Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
               {"late", found.late},
               {"strangers", found.strangers},
               {"own_processes", found.own_processes},
-              {"rebalanced", found.rebalanced},
-              {"unable_to_squash", found.unable_to_squash}};
+              {"rebalanced", found.rebalanced}};
 }
 
 AccessSurvey survey_access(Services& services, const std::string& volume) {
@@ -101,7 +98,6 @@ AccessSurvey survey_access(Services& services, const std::string& volume) {
     take("strangers", all.strangers);
     take("own_processes", all.own_processes);
     take("rebalanced", all.rebalanced);
-    take("unable_to_squash", all.unable_to_squash);
     return Void{};
   });
   return all;

@@ -11,12 +11,11 @@ namespace ashlar::glusterd {
 
 /// The members are descriptions for the administrator.
 struct AccessSurvey {
-  std::set<std::string> unreachable;       ///< Nodes.
-  std::set<std::string> late;              ///< Nodes and bricks that have older rules.
-  std::set<std::string> strangers;         ///< Clients that a secured pool would refuse.
-  std::set<std::string> own_processes;     ///< They have yet to use their node's credential.
-  std::set<std::string> rebalanced;        ///< Volumes.
-  std::set<std::string> unable_to_squash;  ///< Bricks that cannot squash root for one grant.
+  std::set<std::string> unreachable;    ///< Nodes.
+  std::set<std::string> late;           ///< Nodes and bricks that have older rules.
+  std::set<std::string> strangers;      ///< Clients that a secured pool would refuse.
+  std::set<std::string> own_processes;  ///< They have yet to use their node's credential.
+  std::set<std::string> rebalanced;     ///< Volumes.
 };
 
 /// The handler of op::node_admission, which returns this node's part.

@@ -8,6 +8,7 @@
 #include "glusterd/doctor/checks.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
+#include "protocol/previous_release.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -26,7 +27,7 @@ std::optional<double> clock_ahead_s(Services& services, const Pool::Node& node) 
   const auto reply = services.pool.ask(node, {.op = std::string(pool_op::state)}, clock_wait);
   const double after = as_seconds(services.lane.wall_time());
   const std::uint64_t theirs_us = reply ? number_in(reply->data, "time_us") : 0;
-  if (theirs_us == 0) return std::nullopt;  // disconnected, or an earlier release
+  if (theirs_us == 0) return std::nullopt;  // disconnected
   const double theirs = static_cast<double>(theirs_us) / 1e6;
   if (theirs < before) return theirs - before;
   return std::max(theirs - after, 0.0);
@@ -83,8 +84,13 @@ void check_peers(Services& services, const std::vector<Pool::Node>& peers, Findi
                          replace_advice("THIS-HOST"));
     return;
   }
-  if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
-      !older.empty())
+  if (const std::string refused = peers_older_than(services.cluster.state(), pool_version_min);
+      !refused.empty())
+    findings.problem(
+        coded("peer-refused"), fmt::format("glusterd on {} {}", refused, previous_release::refusal),
+        "Until then, the pool accepts no commands. See " ASHLAR_DOC_DIR "docs/guide/upgrading.md");
+  else if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
+           !older.empty())
     findings.warning(coded("node-old-release"),
                      fmt::format("these nodes run an older release: {}", older),
                      "Upgrade them. Until then, commands that they do not know are refused");

@@ -12,7 +12,6 @@
 
 #include "core/log.h"
 #include "core/units.h"
-#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {
@@ -116,7 +115,6 @@ void store_secondary_hosts(Cluster& cluster, const std::string& volume, const st
                              .secondary = session->secondary,
                              .key = secondary_hosts_key,
                              .value = fmt::format("{}", fmt::join(hosts, ","))};
-  if (!check_pool_version(cluster.state(), command)) return;  // until all nodes are upgraded
   if (const Outcome<Change> stored = cluster.commit(command); !stored)
     Log("management").warning("cannot store the hosts of {}: {}", url, stored.error().text);
 }

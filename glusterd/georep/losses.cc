@@ -8,7 +8,6 @@
 
 #include "glusterd/georep/supervisor.h"
 #include "glusterd/heal/giving_up.h"
-#include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -28,24 +27,12 @@ Outcome<std::string> record_loss_of_files(Services& services, const std::string&
   const std::vector<GeorepSession> sessions = record->georep.sessions;
   const ChangeGeorep command{
       .volume = volume, .verb = std::string(georep_loss_verb), .token = services.lane.new_gfid()};
-  const std::string older = peers_older_than(state, required_pool_version(command));
-  if (older.empty()) {
-    TRY_VOID(services.cluster.commit(command));
-    services.feature<GeorepSupervisor>().reconcile();
-  } else if (std::ranges::count(sessions, "Started", &GeorepSession::state) > 0) {
-    return refuse(fmt::format(
-        "geo-replication would remove the lost files from the secondary. Stop the sessions of "
-        "volume {} first, or upgrade Ashlar on {}",
-        volume, older));
-  }
+  TRY_VOID(services.cluster.commit(command));
+  services.feature<GeorepSupervisor>().reconcile();
   if (sessions.empty()) return std::string();
-  return std::string(older.empty()
-                         ? "geo-replication is suspended, because the secondary may have the only "
-                           "copy of the lost files; 'gluster volume geo-replication status' says "
-                           "how to continue"
-                         : "copy the lost files back from the secondary, without overwriting "
-                           "files that the primary has, before you start geo-replication again, "
-                           "which would remove them there");
+  return std::string(
+      "geo-replication is suspended, because the secondary may have the only copy of the lost "
+      "files; 'gluster volume geo-replication status' says how to continue");
 }
 
 Outcome<Void> record_loss_of_blank_bricks(Services& services, const Volume& volume) {

@@ -111,7 +111,6 @@ Outcome<Json> detach(Services& services, const Fields& fields) {
   if (!force) TRY_VOID(check_no_client_loses_access(services, *node));
   TRY_VOID(services.pool.detach(*node, force));
   const PoolSettings& settings = services.cluster.state().settings;
-  // A pool with older nodes has neither, and would refuse the command.
   if (settings.nodes.empty() && settings.spares.empty()) return Json::object();
   if (const auto dropped = services.cluster.commit(ForgetNode{node->contact.uuid}); !dropped)
     return refuse(fmt::format("{} is detached, but its labels and spares are still listed: {}",

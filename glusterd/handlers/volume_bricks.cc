@@ -171,11 +171,9 @@ Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volu
   if (old.is_decommissioned)
     return refuse(
         fmt::format("brick {} is being removed; commit or stop that first", brick_name(old)));
-  if (!geometry_of(volume, old).is_redundant()) {
-    const CopyState state = state_of_brick(services.bricks, old);
-    if (state == CopyState::present || (state == CopyState::unknown && is_claimed(services, old)))
-      return LossWarning{};
-  }
+  if (!geometry_of(volume, old).is_redundant() &&
+      state_of_brick(services.bricks, old) == CopyState::present)
+    return LossWarning{};
   const auto is_old = [&](const Brick& brick) { return brick.id == old.id; };
   TRY(LossWarning loss, check_may_give_up(services.bricks, volume, is_old, Occasion::command));
   TRY_VOID(check_deleted_files(services.bricks, volume, old));
@@ -311,7 +309,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   TRY_VOID(check_new_domain(services.cluster.state(), command, old));
   TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
   const Volume before = record_before->volume;
-  command.partners = partners_of(services.cluster.state(), before, {command.source});
+  command.partners = partners_of(before, {command.source});
   TRY_VOID(check_has_source(services, before, brick_name(old)));
   TRY_VOID(check_can_be_stopped(services, before, old));
   TRY(const LossWarning loss, check_may_be_emptied(services, before, old));
@@ -356,7 +354,7 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volu
                     "append 'force' to the command",
                     command.source));
   command.target = brick;
-  command.partners = partners_of(services.cluster.state(), volume, {command.source});
+  command.partners = partners_of(volume, {command.source});
   TRY_VOID(check_has_source(services, volume, command.source));
   // A brick that has crashed must not be restarted on the new disk before it is marked for heal.
   services.bricks.stop(volume, {brick});
@@ -484,7 +482,6 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
 std::span<const Operation> volume_brick_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_add_brick, numberless<add>, Access::change, true},
-      // A name of its own, because an earlier release would ignore the class.
       {cli_protocol::op::volume_add_class_bricks, numberless<add>, Access::change, true},
       {cli_protocol::op::volume_replace_brick, numberless<replace>, Access::change, true},
       {cli_protocol::op::volume_reset_brick, numberless<reset_brick>, Access::change, true},

@@ -7,7 +7,6 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
-#include "glusterd/state/pool_version.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -89,10 +88,7 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY(const FileImport files,
       check_existing_files(services.bricks, next.find(command.volume.name)->volume,
                            command.volume.bricks));
-  if (!files.needs_user_form.empty()) {
-    command.volume.xattr_form = XattrForm::user;
-    TRY_VOID(check_pool_version(services.cluster.state(), command));
-  }
+  if (!files.needs_user_form.empty()) command.volume.xattr_form = XattrForm::user;
   const Volume before{.name = command.volume.name, .id = command.volume.id};
   TRY_VOID(journaled(services, before, command.volume.bricks,
                      [&] { return make_volume(services, command, force, files); }));

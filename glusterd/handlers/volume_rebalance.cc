@@ -278,7 +278,7 @@ Outcome<Json> force_removal(Services& services, RemoveBricks command) {
   TRY_VOID(check_removal(services, command));
   const ClusterState& state = services.cluster.state();
   TRY(const VolumeRecord* record, state.get(command.volume));
-  command.partners = partners_of(state, record->volume, command.bricks);
+  command.partners = partners_of(record->volume, command.bricks);
   TRY(const std::string loss, prepare_forced_removal(services, command));
   services.rebalances.stop(command.volume);
   TRY_VOID(take_out(services, command));

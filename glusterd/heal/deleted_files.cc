@@ -36,16 +36,11 @@ std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const
                                            const AskCopy& ask, const Volume* next) {
   const std::vector<nlohmann::json> answers = parallel(
       set, [&](const Brick& brick) { return ask(brick, {{"question", copy_question::deleted}}); });
-  // A node of an earlier release cannot tell, so its brick is assumed to have every file.
-  std::vector<bool> assumed(set.size());
-  for (std::size_t i = 0; i < set.size(); ++i)
-    assumed[i] = state_in(answers[i]) == CopyState::unknown;
   std::map<std::string, std::vector<bool>> holders;
-  // A node of release 0.3.0 also lists names that are not gfids.
   for (std::size_t i = 0; i < set.size(); ++i)
     for (const nlohmann::json& gfid : list_in(answers[i], "gfids"))
       if (gfid.is_string() && Gfid::parse(gfid.get<std::string>()))
-        holders.try_emplace(gfid.get<std::string>(), assumed).first->second[i] = true;
+        holders.try_emplace(gfid.get<std::string>(), set.size()).first->second[i] = true;
   if (holders.empty()) return {};
   const auto keys = std::views::keys(holders);
   const std::vector<nlohmann::json> gfids(keys.begin(), keys.end());
@@ -55,8 +50,7 @@ std::set<std::string> sample_deleted_files(const Volume& volume, std::span<const
   for (std::size_t file = 0; const auto& [gfid, has_it] : holders) {
     std::vector<DeletedCopy> before, after;
     for (std::size_t i = 0; i < set.size(); ++i) {
-      const bool has_data =
-          has_it[i] && (assumed[i] || !stale[file][i]) && !is_arbiter(volume, set[i]);
+      const bool has_data = has_it[i] && !stale[file][i] && !is_arbiter(volume, set[i]);
       before.push_back({.exists = has_it[i], .has_data = has_data});
       if (!is_leaving(set[i]))
         after.push_back(before.back());

@@ -11,7 +11,6 @@
 #include "glusterd/heal/set_survey.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/self_heal.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/write_quorum.h"
 
 namespace ashlar::glusterd {
@@ -34,7 +33,6 @@ AskCopy asker_of(Bricks& bricks, const Snapshot* snapshot) {
 const char* shortcoming_of(const SurveyedCopy& copy) {
   if (!copy.obstacle.empty()) return "cannot be read with the privileges of its server";
   return copy.state == CopyState::unreachable ? "is on a node that is down"
-         : copy.state == CopyState::unknown   ? "is on a node of an older release"
          : copy.state != CopyState::present   ? "cannot be read"
          : copy.is_unsynced                   ? "could not sync its disk"
          : copy.is_unverified                 ? "has lost power recently or had a disk error"
@@ -116,7 +114,6 @@ class SetVerdict {
   /// Whether heal can still use the copy. A node that is down may be gone for good, and the syntax
   /// of replace-brick has no word with which the administrator could say so. Suspends.
   bool is_available(const SurveyedCopy& copy) const {
-    if (copy.state == CopyState::unknown) return bricks_.is_online(volume_.name, copy.brick);
     if (copy.state == CopyState::unreachable) return bricks_.is_in_maintenance(copy.brick);
     return copy.state == CopyState::present;
   }
@@ -130,14 +127,10 @@ class SetVerdict {
     const Volume part = part_with(volume_, geometry_of(volume_, first));
     if (part.type != VolumeType::replicate) return false;
     const auto is_unreliable = [&](const SurveyedCopy& copy) {
-      const bool is_read =
-          copy.state == CopyState::present ||
-          (copy.state == CopyState::unknown && (!copy.is_leaving || is_available(copy)));
-      return !is_read || copy.is_stale || copy.is_unverified;
+      return copy.state != CopyState::present || copy.is_stale || copy.is_unverified;
     };
     const auto is_unread_data = [&](const SurveyedCopy& copy) {
-      return copy.is_leaving && !copy.is_arbiter && copy.state != CopyState::present &&
-             is_unreliable(copy);
+      return copy.is_leaving && !copy.is_arbiter && copy.state != CopyState::present;
     };
     if (std::ranges::none_of(survey_.copies, is_unread_data)) return false;
     const std::int64_t count = std::ranges::count_if(survey_.copies, is_unreliable);
@@ -267,15 +260,6 @@ class SetVerdict {
 };
 
 }  // namespace
-
-Outcome<Void> check_pool_can_survey(const ClusterState& state) {
-  const std::string older = peers_older_than(state, heal_survey_version);
-  if (older.empty()) return Void{};
-  return refuse(fmt::format(
-      "the other bricks cannot be checked for missing changes until all nodes run release 0.3.0 or "
-      "later. Upgrade Ashlar and restart glusterd on: {}",
-      older));
-}
 
 Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,

@@ -31,10 +31,6 @@ struct LossWarning {
   bool is_evident = false;
 };
 
-/// A spare and a capture need the heal state of every other brick, which an old node cannot read.
-/// errors  names the nodes that must be upgraded
-Outcome<Void> check_pool_can_survey(const ClusterState& state);
-
 /// Checks each set of `volume` that has a leaving brick. Suspends; for a command, up to 45 s for a
 /// set, and as long again for a node that has just fallen silent.
 /// snapshot  for a restore; `volume` is then its origin

@@ -5,16 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/state/pool_version.h"
+#include "glusterd/state/state.h"
 
 namespace ashlar::glusterd {
 
 /// Returns the bricks that stay in the sets of the `leaving` bricks, for a command that has checked
-/// their copies. Returns none while a node of the pool would ignore them.
-inline std::vector<std::string> partners_of(const ClusterState& state, const Volume& volume,
+/// their copies.
+inline std::vector<std::string> partners_of(const Volume& volume,
                                             const std::vector<std::string>& leaving) {
-  constexpr std::uint32_t version_min = 6;
-  if (pool_version(state) < version_min) return {};
   const auto leaves = [&](const Brick& brick) {
     return std::ranges::count(leaving, brick_name(brick)) > 0;
   };

@@ -227,8 +227,7 @@ class Surveyor {
         copy.is_stale = copy.is_stale || is_stale;
         copy.has_damage = copy.has_damage || is_damaged;
         if (is_stale && is_read(i)) name_object(gfid, awaiting_heal_, survey.awaiting_heal);
-        const bool has_it = copy.state == CopyState::unknown || !latest[i].empty() ||
-                            (is_dispersed() && is_read(i));
+        const bool has_it = !latest[i].empty() || (is_dispersed() && is_read(i));
         if (has_it && !is_stale && !is_damaged && !copy.is_leaving && !copy.is_arbiter &&
             !copy.is_unverified)
           ++good;

@@ -19,19 +19,17 @@ std::string why_names_are_not_atomic(const Volume& volume, const std::vector<Poo
   const bool needs_lead = has_lead(volume, geometry_of(volume, set.front()));
   if (!needs_lead && volume.thin_arbiters.empty() && 2 * write_quorum(volume) <= std::ssize(set))
     return "cluster.quorum-type does not require a majority of the replicas";
-  const char* const release = is_on("features.trash") ? "0.5.0" : "0.4.0";
-  std::string older_client;
+  std::string glusterfs_client;
   for (const Brick& brick : set) {
     const BrickReport report = find_brick_report(members, volume, brick);
     if (report.state == "online" && !report.keeps_name_records)
-      return fmt::format("brick {} runs a release before {}", brick_name(brick), release);
+      return fmt::format("brick {} keeps no records of changed names", brick_name(brick));
     if (report.state == "online" && needs_lead && !report.lead.is_paired)
-      return fmt::format("brick {} has not met a partner of release 0.5.0 or later",
-                         brick_name(brick));
-    if (!report.older_clients.empty()) older_client = report.older_clients.front();
+      return fmt::format("brick {} has not met its partner", brick_name(brick));
+    if (!report.older_clients.empty()) glusterfs_client = report.older_clients.front();
   }
-  if (older_client.empty()) return "";
-  return fmt::format("a {} runs GlusterFS or a release before {}", older_client, release);
+  if (glusterfs_client.empty()) return "";
+  return fmt::format("a {} runs GlusterFS", glusterfs_client);
 }
 
 }  // namespace ashlar::glusterd

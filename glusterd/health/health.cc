@@ -107,17 +107,9 @@ Result<NodeReport> Health::report_from(const Pool::Node& member, Age age) {
 
 Result<NodeReport> Health::ask(const Pool::Node& member, Age age) {
   if (member.contact.uuid == services_.cluster.state().node) return node(age);
-  const auto run = [&](std::string_view op, const Json& args) {
-    return services_.pool.ask(member, local_request(op, args), late_report_age_max);
-  };
-  TRY(cli_protocol::Reply reply,
-      run(cli_protocol::op::health_node, {{"fresh", age == Age::fresh}}));
+  const auto request = local_request(cli_protocol::op::health_node, {{"fresh", age == Age::fresh}});
+  TRY(const cli_protocol::Reply reply, services_.pool.ask(member, request, late_report_age_max));
   if (reply.op_ret == 0) return read_node_report(reply.data);
-  if (reply.op_errno == cli_protocol::op_errno::not_supported) {  // an older release
-    TRY(reply,
-        run(cli_protocol::op::volume_status, {{"volname", ""}, {"process", ""}, {"what", ""}}));
-    if (reply.op_ret == 0) return report_of_status(reply.data);
-  }
   return fail(Errno::io, "glusterd", reply.op_errstr);
 }
 

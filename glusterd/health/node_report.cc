@@ -81,17 +81,6 @@ NodeReport report_of(const NodeFacts& facts) {
   return report;
 }
 
-NodeReport report_of_status(const nlohmann::json& status) {
-  NodeReport report;
-  for (const nlohmann::json& volume : list_in(status, "volumes"))
-    for (const nlohmann::json& row : list_in(volume, "nodes"))
-      if (text_in(row, "kind") == "brick")
-        report.volumes[text_in(volume, "name")]
-            .bricks[text_in(row, "hostname") + ":" + text_in(row, "path")]
-            .state = flag_in(row, "online") ? "online" : "offline";
-  return report;
-}
-
 nlohmann::json node_report_json(const NodeReport& report) { return report; }
 
 Result<NodeReport> read_node_report(const nlohmann::json& json) {

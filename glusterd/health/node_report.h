@@ -60,7 +60,7 @@ struct EventReport {
 };
 
 struct NodeReport {
-  std::string version;                  // empty if the node's release has no health report
+  std::string version;
   std::vector<std::string> lost_peers;  // the UUIDs of the nodes that it does not reach
   std::map<std::string, VolumeReport> volumes;
   bool is_checked = false;  // whether the checks of `gluster doctor` have run
@@ -70,8 +70,6 @@ struct NodeReport {
 
 /// Fills in the parts that follow from the facts alone.
 NodeReport report_of(const NodeFacts& facts);
-/// Converts the reply of an older release to `volume status`.
-NodeReport report_of_status(const nlohmann::json& status);
 
 nlohmann::json node_report_json(const NodeReport& report);
 /// errors  inval: a field has the wrong type

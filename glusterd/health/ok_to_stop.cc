@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "glusterd/commands/client_kinds.h"
-#include "glusterd/commands/forwarding.h"
 #include "glusterd/commands/named_node.h"
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/health/health.h"
@@ -101,8 +100,6 @@ class StopInquiry {
           return facts.is_survey_cut_short || !has_current_quorum(checked, facts, so_far);
         },
         checkpoints);
-    if (std::ranges::count(facts.survey.copies, CopyState::unknown, &SurveyedCopy::state) > 0)
-      add_heal_info(volume, facts);
     const auto ask_if_online = [&](const Brick& brick, const Json& args) {
       const bool is_online = find_brick_report(members_, volume, brick).state == "online";
       return is_online ? read_copy(volume, brick, args) : answer_with(CopyState::unreachable);
@@ -146,37 +143,11 @@ class StopInquiry {
     return std::move(answer).value_or(answer_with(CopyState::unreachable));
   }
 
-  /// Nodes of earlier releases cannot be surveyed, but their bricks answer a self-heal daemon.
-  void add_heal_info(const Volume& volume, SetFacts& facts) {
-    const cli_protocol::Request request{.op = std::string(cli_protocol::op::volume_heal_info),
-                                        .args = {{"volname", volume.name},
-                                                 {"words", Json::array({"info", "summary"})},
-                                                 {"list", "none"}},
-                                        .command = ""};
-    const auto run = [&services = services_, request]() -> Json {
-      if (const auto reply = forward(services, request)) return reply->data;
-      const Handler handler = services.find_operation(request.op)->handler;
-      return handler(services, Fields(request.args)).value_or(Json());
-    };
-    const std::optional<Json> info =
-        heal_infos_[volume.name].get(nursery_, Nanos{0}, stop_answer_wait, run);
-    const std::vector<Json> rows = list_in(info.value_or(Json()), "bricks");
-    for (SurveyedCopy& copy : facts.survey.copies) {
-      const auto row = std::ranges::find(rows, brick_name(copy.brick),
-                                         [](const Json& one) { return text_in(one, "name"); });
-      if (row != rows.end() && row->contains("counts"))
-        facts.has_heal_info_entries |= !object_in(*row, "counts").empty();
-      else if (copy.state == CopyState::unknown)
-        copy.state = CopyState::unreachable;
-    }
-  }
-
   Services& services_;
   Nursery& nursery_;
   const std::vector<PoolMember>& members_;
   const Gfid node_;
   std::set<Gfid> late_nodes_;
-  std::map<std::string, Cached<Json>> heal_infos_;  // by volume
 };
 
 Outcome<Json> serve_ok_to_stop(Services& services, const Fields& fields) {

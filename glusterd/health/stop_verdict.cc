@@ -34,9 +34,7 @@ bool forms_quorum(const VolumeToCheck& checked, const Brick& of_set, const Brick
   return redundancy_of_set(part, chosen) >= 0;
 }
 
-bool was_examined(const SurveyedCopy& copy) {
-  return copy.state == CopyState::present || copy.state == CopyState::unknown;
-}
+bool was_examined(const SurveyedCopy& copy) { return copy.state == CopyState::present; }
 
 // A stale brick does not count, because a change of a file that it lacks would miss the quorum.
 bool stays_current(const SetFacts& facts, const SetSurvey& survey, std::size_t brick) {
@@ -233,8 +231,6 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
         fmt::format("{} would have too few good copies of {}", name,
                     fmt::join(survey.at_risk, ", ")),
         heal_remedy());
-  } else if (facts.has_heal_info_entries) {
-    add("heal-pending", name + " has files that need heal", heal_remedy());
   } else if (facts.is_survey_cut_short) {
     add("heal-pending", name + " has too many pending files to examine", heal_remedy());
   } else if (forms_quorum(*checked_, set.front(), is_unexamined)) {
@@ -243,7 +239,7 @@ void StopJudge::judge_set(std::span<const Brick> set, const SetFacts& facts) {
         "Start glusterd on the nodes of these bricks; see 'gluster health'");
   }
   for (const Brick& brick : set)
-    if (has_quorum && !facts.has_heal_info_entries && brick.node != node_.uuid &&
+    if (has_quorum && brick.node != node_.uuid &&
         find_brick_report(members_, *volume_, brick).lead.is_waiting)
       add("heal-pending",
           fmt::format("brick {} of volume {} cannot serve alone yet", brick_name(brick),

@@ -28,12 +28,10 @@ using BrickClients = std::map<std::string, BrickClient>;
 struct SetFacts {
   /// By brick. An element is empty unless the brick is online and has answered.
   std::vector<std::optional<BrickClients>> clients = {};
-  /// The copies on that node are leaving. The state of a copy on a node of an older release is
-  /// `unknown` if `heal info` has examined it instead.
+  /// The copies on that node are leaving.
   SetSurvey survey = {};
   bool is_survey_cut_short = false;
-  bool has_heal_info_entries = false;  ///< These do not show which copy is stale.
-  std::string deleted_files = {};      ///< See deleted_files_at_risk().
+  std::string deleted_files = {};  ///< See deleted_files_at_risk().
   /// The positions of the bricks that run, but cannot be relied on for the next change.
   std::set<std::size_t> full = {}, crashing = {};
 };

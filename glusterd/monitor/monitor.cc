@@ -8,7 +8,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <mutex>
+#include <ranges>
 
+#include "core/manual.h"
+#include "core/name_text.h"
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/reporting.h"
 #include "glusterd/monitor/brick_space.h"
@@ -16,6 +19,7 @@
 #include "glusterd/state/json_text.h"
 #include "protocol/keys.h"
 #include "protocol/monitoring/traffic_json.h"
+#include "protocol/previous_release.h"
 #include "volfiles/has_lead.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
@@ -47,14 +51,32 @@ void ask_for_name_records(Services& services, BrickFacts& brick) {
   const Result<Json> answer =
       ask_brick(services, brick, msg::brick_status, {{"what", "name-records"}}, disk_timeout);
   brick.is_responsive = answer || answer.error() != Errno::timedout;
-  const VolumeRecord* record = services.cluster.state().find(brick.volume);
-  const bool has_trash =
-      record != nullptr && parse_boolean(effective_value(record->volume, "features.trash")) == true;
-  brick.keeps_name_records = answer && answer->contains("older_clients") &&
-                             (!has_trash || flag_in(*answer, "undoes_trash"));
-  if (!answer) return;  // a brick of an earlier release does not know the request
+  brick.keeps_name_records = answer && answer->contains("older_clients");
+  if (!answer) return;
   for (const Json& client : list_in(*answer, "older_clients"))
     brick.older_clients.push_back(describe_client(client));
+}
+
+/// Suspends.
+void ask_for_refusals(Services& services, BrickFacts& brick) {
+  const auto ask = [&](const char* what) {
+    Result<Json> answer =
+        ask_brick(services, brick, msg::brick_status, {{"what", what}}, disk_timeout);
+    brick.is_responsive = answer || answer.error() != Errno::timedout;
+    return answer;
+  };
+  const Result<Json> answer = ask("refused-clients");
+  for (const Json& client : list_in(answer.value_or(Json()), "clients"))
+    brick.refused_clients.push_back({.client = describe_client(client),
+                                     .reason = text_in(client, "reason"),
+                                     .is_misdirected = flag_in(client, "is_misdirected")});
+  const auto is_unknown = [](const Result<Json>& reply) {
+    return !reply && (reply.error() == Errno::opnotsupp || reply.error() == Errno::inval);
+  };
+  if (!is_unknown(answer)) return;
+  const Result<Json> admission = ask("admission");
+  brick.is_too_old = admission ? !admission->contains(previous_release::sign_of_brick_process)
+                               : is_unknown(admission);
 }
 
 /// Suspends.
@@ -66,13 +88,32 @@ void ask_for_lead(Services& services, BrickFacts& brick) {
   const Result<Json> answer =
       ask_brick(services, brick, msg::brick_status, {{"what", "lead"}}, disk_timeout);
   brick.is_responsive = answer || answer.error() != Errno::timedout;
-  if (!answer) return;  // a brick of an earlier release does not know the request
+  if (!answer) return;
   const auto number = [&](KeyName key) { return number_in(*answer, std::string(key.text)); };
   brick.lead = {.is_paired = number(lead::is_paired) != 0,
                 .is_waiting = number(lead::is_waiting) != 0,
                 .is_forced = number(lead::is_forced) != 0,
                 .misses_partner =
                     number(lead::silence) > silence_s_max && number(lead::has_older_partner) == 0};
+}
+
+void report_refusals(const BrickFacts& brick, Findings& all) {
+  constexpr std::size_t named_max = 10;
+  if (brick.is_too_old)
+    all.problem(coded("peer-refused"),
+                fmt::format("brick {} {}", brick.name, previous_release::refusal),
+                "Current clients do not use it. See " ASHLAR_DOC_DIR "docs/guide/upgrading.md");
+  for (const RefusalFacts& one : brick.refused_clients | std::views::take(named_max)) {
+    const std::string text = name_text::for_terminal(
+        fmt::format("volume {} refuses a {}: {}", brick.volume, one.client, one.reason));
+    if (one.is_misdirected)
+      all.about(brick.volume)
+          .problem(coded("wrong-address"), text,
+                   "Give each server its own address, or correct DNS or /etc/hosts on the client. "
+                   "Until then, that client does without the brick");
+    else
+      all.problem(coded("peer-refused"), text, "See " ASHLAR_DOC_DIR "docs/guide/upgrading.md");
+  }
 }
 
 }  // namespace
@@ -120,7 +161,8 @@ bool Monitor::try_to_listen(const Endpoint& endpoint) {
   return false;
 }
 
-void Monitor::check(Services&, const NodeFacts&, Findings& all) {
+void Monitor::check(Services&, const NodeFacts& facts, Findings& all) {
+  for (const BrickFacts& brick : facts.bricks) report_refusals(brick, all);
   for (const auto& [name, failure] : listen_failures_)
     all.warning(coded("monitoring-port"), "metrics are not served: " + failure,
                 "Stop the program that uses the port, or correct monitoring-port and "
@@ -226,7 +268,7 @@ void Monitor::collect_disks(NodeFacts& facts) {
   queries.reserve(facts.bricks.size());
   for (const BrickFacts& brick : facts.bricks) {
     const auto probe = [this, brick] {
-      // A brick that is down or of an older release cannot probe its disk.
+      // A brick that is down cannot probe its disk.
       const Result<Json> probed =
           ask_brick(services_, brick, msg::xlator_info, {{"action", "monitor"}, {"what", "disk"}},
                     probe_timeout);
@@ -261,6 +303,7 @@ void Monitor::ask_for_traffic(NodeFacts& facts) {
       brick.traffic = *std::move(traffic);
     if (brick.is_responsive) ask_for_arbiter_links(services_, brick);
     if (brick.is_responsive) ask_for_name_records(services_, brick);
+    if (brick.is_responsive) ask_for_refusals(services_, brick);
     if (brick.is_responsive) ask_for_lead(services_, brick);
     return Void{};
   });

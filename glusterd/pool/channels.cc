@@ -162,8 +162,7 @@ class Channels::Channel {
 
 Result<cli_protocol::Reply> Channels::ask(const Contact& contact,
                                           const cli_protocol::Request& request, Nanos wait) {
-  if (contact.version < channel_version || nursery_.is_closing())
-    return links_.ask(contact, request, wait);
+  if (nursery_.is_closing()) return links_.ask(contact, request, wait);
   std::shared_ptr<Channel>& current = channels_[contact.key];
   const bool is_new = current == nullptr || current->state() > Channel::State::open;
   if (is_new) current = std::make_shared<Channel>(lane_, name_of(contact));

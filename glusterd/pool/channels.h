@@ -14,16 +14,13 @@
 
 namespace ashlar::glusterd {
 
-/// The first pool version whose nodes accept a channel.
-inline constexpr std::uint32_t channel_version = 5;
-
 class Channels {
  public:
   /// The arguments must outlive this object.
   Channels(Lane& lane, const Links& links) : lane_(lane), links_(links) {}
 
   /// Sends the request on the channel to the member, which is opened if there is none. A member
-  /// that accepts no channel gets a connection for each request. Suspends.
+  /// that refuses the channel gets a connection for each request. Suspends.
   /// errors  as Links::ask; timedout also if the member does not read its connection for 10 s
   Result<cli_protocol::Reply> ask(const Contact& contact, const cli_protocol::Request& request,
                                   Nanos wait);

@@ -96,8 +96,7 @@ void Pool::run(Answer answer) {
   consensus_.run();
 }
 
-// Updates this node's entry in the member list after an upgrade, or after a node of an older
-// release has written the entry.
+// Updates this node's entry in the member list after an upgrade.
 void Pool::publish_version() {
   const auto is_due = [this] {
     const raft::Member* me = consensus_.members().find(consensus_.self());

@@ -20,6 +20,7 @@
 #include "glusterd/state/pool_version.h"
 #include "glusterd/store/checksum.h"
 #include "glusterd/store/volume_text.h"
+#include "protocol/previous_release.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -54,7 +55,7 @@ Json versions_of(const ClusterState& state) {
 }
 
 /// The pool's volume definitions will replace this node's, so they must not be older. `theirs` is
-/// versions_of() the pool; a prober of an earlier release does not send it.
+/// versions_of() the pool.
 Outcome<Void> check_not_newer(const ClusterState& state, const Json& theirs,
                               const std::string& host) {
   const Json ours = versions_of(state);
@@ -69,6 +70,11 @@ Outcome<Void> check_not_newer(const ClusterState& state, const Json& theirs,
         host, here > there ? "a later" : "another", name, here, there));
   }
   return Void{};
+}
+
+/// The prober shows this text to its administrator.
+cli_protocol::Reply refuse_old_prober() {
+  return error_reply({.text = fmt::format("this node {}", previous_release::refusal)});
 }
 
 Gfid replaced_in(const Json& invite) {
@@ -227,6 +233,8 @@ Outcome<Void> Pool::add_member(const std::string& host, const std::string& token
   contact.uuid = *uuid;
   contact.version =
       static_cast<std::uint32_t>(std::max<std::uint64_t>(number_in(invited, "pool_version"), 1));
+  if (contact.version < pool_version_min)
+    return refuse(fmt::format("{} {}", host, previous_release::refusal));
   if (contact.version < pool_version(cluster_.state()) || (!is_new && *uuid != replaces))
     return refuse(fmt::format("{} runs an older release of Ashlar; upgrade it first", host));
   if (!is_new) TRY_VOID(remove_replaced(contact));
@@ -317,7 +325,7 @@ Outcome<Void> Pool::check_consent(const Json& args, const TlsTransport& transpor
     return refuse(
         fmt::format("{0} has not agreed: it accepts this address, but only from a privileged port. "
                     "A probe does not use one if it has a token, or if this node has pool/token "
-                    "or pool/authorities.pem or runs an older release. Run 'gluster peer accept' "
+                    "or pool/authorities.pem. Run 'gluster peer accept' "
                     "on {0}, then 'gluster peer probe {0} token TOKEN' here",
                     host),
         EACCES);
@@ -338,7 +346,6 @@ Outcome<std::string> Pool::name_of_prober(const Json& args, const TlsTransport& 
     names = {name.empty() ? address : name, address};
   }
   const auto port = static_cast<std::uint16_t>(number_in(args, "port"));
-  if (port == 0) return names.front();  // the prober runs an earlier release
   names.erase(std::ranges::unique(names).begin(), names.end());
   std::string reason;
   for (const std::string& name : names) {
@@ -356,6 +363,7 @@ Outcome<std::string> Pool::name_of_prober(const Json& args, const TlsTransport& 
 
 Reply Pool::on_invite(const Request& request, InboundConnection& inbound) {
   TlsTransport& transport = inbound.transport;
+  if (!request.args.contains(previous_release::sign_of_prober)) return refuse_old_prober();
   Outcome<Void> allowed = check_joinable(request.args);
   if (allowed) allowed = check_consent(request.args, transport);
   if (!allowed) return error_reply(allowed.error());
@@ -384,6 +392,9 @@ Reply Pool::on_join(const Request& request, InboundConnection& inbound) {
   for (const Json& text : list_in(request.args, "members")) {
     const auto member = raft::decode_member(text.is_string() ? text.get<std::string>() : "");
     if (!member) return error_reply({.text = member.error().detail, .op_errno = EINVAL});
+    const Contact contact = contact_of(*member);
+    if (contact.key == inbound.transport.peer_key() && contact.version < pool_version_min)
+      return refuse_old_prober();
     members.list.push_back(*member);
   }
   if (!id || members.find(*id) == nullptr)

@@ -6,6 +6,7 @@
 
 #include "glusterd/state/json_text.h"
 #include "protocol/json/bytes.h"
+#include "protocol/previous_release.h"
 
 namespace ashlar::raft {
 
@@ -27,7 +28,6 @@ NLOHMANN_JSON_SERIALIZE_ENUM(Message::Kind, {{Message::Kind::pre_vote_request, "
                                              {Message::Kind::vote_reply, "vote-reply"},
                                              {Message::Kind::append, "append"},
                                              {Message::Kind::appended, "appended"},
-                                             {Message::Kind::snapshot, "snapshot"},
                                              {Message::Kind::piece, "piece"},
                                              {Message::Kind::piece_reply, "piece-reply"}})
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Member, id, role, about)
@@ -36,8 +36,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Entry, index, term, kind, comman
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Snapshot, index, term, members, state)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Ballot, term, vote)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Message, kind, from, to, term, index, index_term,
-                                                committed, is_ok, entries, snapshot, offset,
-                                                takes_pieces)
+                                                committed, is_ok, entries, snapshot, offset)
 
 namespace {
 
@@ -100,7 +99,7 @@ std::string encode(const Message& message) {
   if (message.entries.empty()) json.erase("entries");
   if (message.snapshot.index == 0) json.erase("snapshot");
   if (message.offset == 0) json.erase("offset");
-  if (!message.takes_pieces) json.erase("takes_pieces");
+  if (message.kind == Message::Kind::appended) json[previous_release::takes_pieces] = true;
   return json_bytes::encode(json);
 }
 

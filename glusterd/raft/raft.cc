@@ -171,7 +171,6 @@ void Raft::receive(const Message& message) {
     case Kind::appended:
       on_appended(message);
       break;
-    case Kind::snapshot:
     case Kind::piece:
       on_snapshot(message);
       break;
@@ -217,7 +216,7 @@ void Raft::become_follower(std::uint64_t term, const Gfid& leader) {
 }
 
 void Raft::on_append(const Message& message) {
-  Message reply{.kind = Message::Kind::appended, .term = term(), .takes_pieces = true};
+  Message reply{.kind = Message::Kind::appended, .term = term()};
   if (message.term < term()) return queue(std::move(reply), message.from);
   if (state_ == State::leader) return;  // a term has only one leader
   become_follower(message.term, message.from);
@@ -247,7 +246,7 @@ void Raft::on_append(const Message& message) {
 }
 
 void Raft::on_snapshot(const Message& message) {
-  Message reply{.kind = Message::Kind::appended, .term = term(), .takes_pieces = true};
+  Message reply{.kind = Message::Kind::appended, .term = term()};
   if (message.term < term()) return queue(std::move(reply), message.from);
   if (state_ == State::leader) return;
   become_follower(message.term, message.from);
@@ -256,18 +255,16 @@ void Raft::on_snapshot(const Message& message) {
   reply.index = message.snapshot.index;
   if (reply.index > saved_.committed) {
     Snapshot snapshot = message.snapshot;
-    if (message.kind == Message::Kind::piece) {
-      if (pieces_.term != message.term || pieces_.index != snapshot.index)
-        pieces_ = {.term = message.term, .index = snapshot.index};
-      const bool is_next = message.offset == pieces_.state.size();
-      if (is_next) pieces_.state += snapshot.state;
-      if (!is_next || !message.is_ok) {
-        reply.kind = Message::Kind::piece_reply;
-        reply.offset = pieces_.state.size();
-        return queue(std::move(reply), message.from);
-      }
-      snapshot.state = std::exchange(pieces_, {}).state;
+    if (pieces_.term != message.term || pieces_.index != snapshot.index)
+      pieces_ = {.term = message.term, .index = snapshot.index};
+    const bool is_next = message.offset == pieces_.state.size();
+    if (is_next) pieces_.state += snapshot.state;
+    if (!is_next || !message.is_ok) {
+      reply.kind = Message::Kind::piece_reply;
+      reply.offset = pieces_.state.size();
+      return queue(std::move(reply), message.from);
     }
+    snapshot.state = std::exchange(pieces_, {}).state;
     install(std::move(snapshot));
   }
   reply.is_ok = true;

@@ -112,7 +112,7 @@ class Raft {
     std::uint64_t matched = 0;
     Nanos heard{};
     Nanos snapshot_sent{};
-    std::optional<bool> takes_pieces = {};  // unknown until the node has replied
+    bool has_replied = false;
     std::uint64_t snapshot_offset = 0;
   };
 

@@ -133,7 +133,7 @@ void Raft::replicate_to(const Gfid& node) {
   if (progress.next <= snapshot.index) {
     const bool is_due = progress.snapshot_sent == Nanos{} ||
                         environment_.now() >= progress.snapshot_sent + timing_.snapshot_retry;
-    if (is_due && progress.takes_pieces.has_value()) return send_snapshot(node);
+    if (is_due && progress.has_replied) return send_snapshot(node);
     // The follower has not replied yet or is busy with the snapshot, so send only a heartbeat.
     message.index = 0;
     return queue(std::move(message), node);
@@ -151,23 +151,18 @@ void Raft::replicate_to(const Gfid& node) {
   queue(std::move(message), node);
 }
 
-// Sends the next piece, or the whole snapshot to a node of an earlier release.
+// Sends the next piece.
 void Raft::send_snapshot(const Gfid& node) {
   Progress& progress = progress_[node];
   const Snapshot& whole = saved_.snapshot;
   progress.snapshot_sent = environment_.now();
-  Message message{.kind = Message::Kind::snapshot, .term = term(), .committed = saved_.committed};
-  if (progress.takes_pieces == true) {
-    message.kind = Message::Kind::piece;
-    message.offset = std::min<std::uint64_t>(progress.snapshot_offset, whole.state.size());
-    message.is_ok = whole.state.size() - message.offset <= piece_bytes_;
-    message.snapshot = {.index = whole.index,
-                        .term = whole.term,
-                        .members = whole.members,
-                        .state = whole.state.substr(message.offset, piece_bytes_)};
-  } else {
-    message.snapshot = whole;
-  }
+  Message message{.kind = Message::Kind::piece, .term = term(), .committed = saved_.committed};
+  message.offset = std::min<std::uint64_t>(progress.snapshot_offset, whole.state.size());
+  message.is_ok = whole.state.size() - message.offset <= piece_bytes_;
+  message.snapshot = {.index = whole.index,
+                      .term = whole.term,
+                      .members = whole.members,
+                      .state = whole.state.substr(message.offset, piece_bytes_)};
   queue(std::move(message), node);
 }
 
@@ -186,7 +181,7 @@ void Raft::on_appended(const Message& message) {
   if (state_ != State::leader || message.term != term()) return;
   Progress& progress = progress_[message.from];
   progress.heard = environment_.now();
-  progress.takes_pieces = message.takes_pieces;
+  progress.has_replied = true;
   if (message.index > last_index()) return;  // malformed reply
   if (message.is_ok) {
     progress.matched = std::max(progress.matched, message.index);

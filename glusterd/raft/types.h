@@ -81,10 +81,8 @@ struct PersistentState {
 ///            commit index.
 /// appended   With `is_ok`, the sender's log matches the leader's up to `index`. Otherwise the
 ///            leader should retry with the entries after `index`.
-///            With `takes_pieces`, the sender understands the last two kinds.
-/// snapshot   `snapshot` stands for entries that the leader has compacted.
-/// piece      As snapshot, but `snapshot.state` has only the bytes from `offset` on. With `is_ok`,
-///            they are the last ones.
+/// piece      `snapshot` stands for entries that the leader has compacted, and `snapshot.state` has
+///            the bytes from `offset` on. With `is_ok`, they are the last ones.
 /// piece_reply  The sender has `offset` bytes of the snapshot with `index`.
 struct Message {
   enum class Kind : std::uint8_t {
@@ -94,7 +92,6 @@ struct Message {
     vote_reply,
     append,
     appended,
-    snapshot,
     piece,
     piece_reply
   };
@@ -109,7 +106,6 @@ struct Message {
   std::vector<Entry> entries;
   Snapshot snapshot;
   std::uint64_t offset = 0;
-  bool takes_pieces = false;
 };
 
 }  // namespace ashlar::raft

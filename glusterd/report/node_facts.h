@@ -13,7 +13,6 @@
 
 namespace ashlar::glusterd {
 
-/// A brick of this node whose volume is started.
 /// The state of a brick of a replica 2 set; see protocol/cluster/lead.h. The member names are JSON
 /// field names in the protocol between nodes.
 struct LeadFacts {
@@ -21,6 +20,13 @@ struct LeadFacts {
   bool misses_partner = false;  // it has not heard from the other brick for a while
 };
 
+/// A client that a brick refuses; see protocol/brick/refused_clients.h.
+struct RefusalFacts {
+  std::string client, reason;
+  bool is_misdirected = false;  // it means another brick; otherwise its release is too old
+};
+
+/// A brick of this node whose volume is started.
 struct BrickFacts {
   std::string volume;
   std::string name;  // "HOST:/path"
@@ -36,6 +42,8 @@ struct BrickFacts {
   bool keeps_name_records = false;
   std::vector<std::string> older_clients = {};  // they ignore those records
   LeadFacts lead = {};
+  std::vector<RefusalFacts> refused_clients = {};
+  bool is_too_old = false;  // its process runs a release that clients refuse
 };
 
 struct VolumeFacts {

@@ -32,6 +32,8 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"node-not-reporting", "peers", "nodes do not report", of_pool, true},
     {"nodes-disconnected", "peers", "nodes do not reach each other", of_pool, true},
     {"node-old-release", "peers", "nodes run an older release", of_pool},
+    {"peer-refused", "peers", "nodes, bricks or clients run a release that is too old", of_pool},
+    {"wrong-address", "peers", "addresses lead clients to the wrong bricks", of_volume},
     {"pool-not-formed", "peers", "peers of GlusterFS are not in the pool yet", of_pool},
     {"pool-no-leader", "quorum", "the configuration cannot be changed", of_pool},
     {"volume-no-quorum", "quorum", "sets of bricks have lost their quorum", of_volume},

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "glusterd/s3/s3.h"
-#include "glusterd/state/pool_version.h"
 #include "protocol/s3/status.h"
 #include "volfiles/generate.h"
 #include "volfiles/option_support.h"
@@ -45,8 +44,7 @@ std::string brick_hosts(const Volfile& volfile) {
 
 /// A trusted client's graph with protocol/s3 on top. The text contains the secret keys, so it is
 /// never stored in a file.
-std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway,
-                               std::uint32_t version_of_pool) {
+std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway) {
   Volume served = with_effective_options(volume);
   // The gateway acknowledges a change only when the bricks have it.
   if (effective_value(served, "performance.delegations") == "write")
@@ -66,7 +64,6 @@ std::string s3_gateway_volfile(const Volume& volume, const S3Gateway& gateway,
       block.set(key, set->second);
   if (is_enabled(volume, "features.worm")) block.set("worm", "on");
   if (is_enabled(volume, "storage.require-encryption")) block.set("encrypted", "on");
-  if (version_of_pool < s3::bucket_settings::pool_version) block.set("older-nodes", "on");
   if (is_enabled(volume, "features.worm-file-level")) block.set("worm-file-level", "on");
   if (volume.stripe > 1) block.set("striped", "on");
   if (const auto day = volume.options.find("debug.s3-lifecycle-day"); day != volume.options.end())
@@ -83,20 +80,10 @@ Spec find_s3_volfile(const ClusterState& state, const std::string& volume, bool 
   const VolumeRecord* record = state.find(volume);
   const S3Gateway gateway = state.settings.s3_gateway_of(volume);
   if (record == nullptr || !gateway.is_enabled()) return std::unexpected(ENOENT);
-  return s3_gateway_volfile(record->volume, gateway, pool_version(state));
+  return s3_gateway_volfile(record->volume, gateway);
 }
 
 }  // namespace
-
-void S3Daemons::after_start(Entry& entry) {
-  if (!entry.process->is_online()) return;
-  const Result<nlohmann::json> status =
-      entry.process->ask(msg::brick_operation, {{"action", "s3"}}, std::chrono::seconds(5));
-  // A process that does not answer may be a new one that has no graph yet.
-  if (!status || status->contains(s3::bucket_settings::status_key)) return;
-  log_.info("{} runs an earlier release; restarting it", entry.process->service().label);
-  restart(entry.process->service().daemon_of);
-}
 
 S3Gateways::S3Gateways(Services& services)
     : daemons_(services.lane, services.cluster, s3_gateway(services.settings, services.cluster)) {

@@ -21,15 +21,6 @@ struct S3Facts {
   bool is_online() const { return status.failure.empty(); }
 };
 
-/// Also replaces a gateway of an earlier release, which an upgrade has left running.
-class S3Daemons final : public VolumeDaemons {
- public:
-  using VolumeDaemons::VolumeDaemons;
-
- private:
-  void after_start(Entry& entry) override;
-};
-
 class S3Gateways final : public Feature {
  public:
   /// A gateway runs on every node of the pool while S3 is enabled.
@@ -48,7 +39,7 @@ class S3Gateways final : public Feature {
   S3Facts ask(const std::string& volume) const;
 
  private:
-  S3Daemons daemons_;
+  VolumeDaemons daemons_;
   std::vector<S3Facts> gateways_;  // those that should run
 };
 

@@ -15,7 +15,6 @@
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
-#include "glusterd/state/pool_version.h"
 #include "protocol/cluster/generation.h"
 #include "volfiles/volume_options.h"
 
@@ -219,11 +218,7 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
   own_names_.publish_changes();
   std::vector<PortLease> leases;
   TRY(const ListenPorts ports, or_refuse(choose_ports(volume, brick, leases)));
-  auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
-  // Until all nodes are upgraded, this one may return to a release that would discard the slots.
-  constexpr std::uint32_t undo_slots_version = 6;
-  if (pool_version(cluster_.state()) < undo_slots_version)
-    words.insert(words.end(), {"--xlator-option", "*-posix.undo-slots=off"});
+  const auto words = brick_command_line(settings_, volume, brick, cluster_.state().node, ports);
   const Result<Void> started = process.run(words);
   if (!started) return refuse(started.error().detail);
   return Void{};
@@ -274,8 +269,8 @@ void Bricks::record_leaving(const std::vector<std::string>& volumes) {
 
 /// A client delivers its buffered changes through its old graph, and those may need locks or
 /// directories on a subvolume that has no files left, or a removed replica for their quorum. A
-/// subvolume that still accepts new files, as after `remove-brick force`, awaits no client. Nor
-/// does a brick of an earlier release. Suspends.
+/// subvolume that still accepts new files, as after `remove-brick force`, awaits no client.
+/// Suspends.
 void Bricks::await_graph_switches(const Volume& volume, const std::vector<Brick>& bricks) {
   const VolumeRecord* record = cluster_.state().find(volume.name);
   std::vector<Brick> removed;

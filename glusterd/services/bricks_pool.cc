@@ -102,9 +102,6 @@ Json Bricks::read_local_copy(const std::string& path, const Json& args) {
 
 Json Bricks::read_copy(const Brick& brick, const Json& args) {
   if (is_local(brick)) return read_local_copy(brick.path, args);
-  const std::optional<Pool::Node> node = pool_.find(brick.node);
-  if (node && node->is_connected && node->contact.version < heal_survey_version)
-    return answer_with(CopyState::unknown);
   const auto answers = run_on_peers(brick_action::read_copy, Volume{}, {brick}, {{"read", args}});
   if (!answers)
     log_.warning("cannot read the heal state of {}: {}", brick_name(brick), answers.error().text);

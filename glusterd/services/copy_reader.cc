@@ -289,8 +289,8 @@ Json answer_with(CopyState state) { return {{"state", static_cast<int>(state)}};
 
 CopyState state_in(const Json& answer) {
   const std::uint64_t state = number_in(answer, "state");
-  return state > static_cast<std::uint64_t>(CopyState::unknown) ? CopyState::unknown
-                                                                : static_cast<CopyState>(state);
+  return state > static_cast<std::uint64_t>(CopyState::lost) ? CopyState::unreachable
+                                                             : static_cast<CopyState>(state);
 }
 
 Json CopyReader::read(const std::string& directory, const Json& args, bool is_down) {

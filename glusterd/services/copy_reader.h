@@ -12,16 +12,12 @@
 
 namespace ashlar::glusterd {
 
-/// The first pool version whose nodes answer these questions.
-inline constexpr std::uint32_t heal_survey_version = 5;
-
 /// The values are sent to peers and must not change.
 enum class CopyState : std::uint8_t {
   unreachable = 0,  ///< Its node is not connected, has not answered, or may not read its xattrs.
   present = 1,
-  blank = 2,    ///< The directory exists but has no volume id, as on a new disk.
-  lost = 3,     ///< The directory is missing or has never been served, or its disk fails or hangs.
-  unknown = 4,  ///< Its node runs a release that cannot read it.
+  blank = 2,  ///< The directory exists but has no volume id, as on a new disk.
+  lost = 3,   ///< The directory is missing or has never been served, or its disk fails or hangs.
 };
 
 /// Every answer has a `state`. The other members exist only if that is `present`, except for the
@@ -32,7 +28,7 @@ namespace copy_question {
 /// gfids of the files on the damage list.
 inline constexpr const char* state = "state";
 /// Syncs a brick's file system, which makes the brick unverified if a write-back has failed.
-/// Answers `is_unsynced` if the sync has failed or is late. Earlier releases do nothing.
+/// Answers `is_unsynced` if the sync has failed or is late.
 inline constexpr const char* checkpoint = "checkpoint";
 /// Answers `gfids`: the sorted entries of the heal index that follow `after`, up to a page.
 inline constexpr const char* index = "index";

@@ -7,7 +7,6 @@
 
 #include "core/units.h"
 #include "glusterd/pool/longest_pause.h"
-#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -88,8 +87,7 @@ bool ServerQuorum::catch_up() {
 // Bricks must also start on a node that stays alone, so this wait ends.
 void ServerQuorum::release_at_startup() {
   const Nanos deadline = lane_.now() + configuration_wait;
-  while (!held_.empty() && !is_current_ && lane_.now() < deadline &&
-         check_pool_version(cluster_.state(), CatchUp{})) {
+  while (!held_.empty() && !is_current_ && lane_.now() < deadline) {
     catch_up();
     woken_.wait_until([this] { return is_current_ || is_closing_; },
                       lane_.now() + std::chrono::milliseconds(50));

@@ -68,34 +68,6 @@ struct ControlChannel {
   }
 };
 
-/// A process of version 0.1.0 mistakes an unknown action for another one, such as "statedump", so
-/// it must not get one. Sets `refuses_unknown` if the process is of a later version. Suspends.
-/// errors  opnotsupp: the process lacks the action · those of the channel
-Result<Void> check_action(const ControlChannel& channel, const std::string& action,
-                          bool& refuses_unknown) {
-  // There are two builds of 0.1.0. The second one added actions.
-  constexpr std::string_view of_first_build[] = {"barrier", "blame",     "clear-locks", "heal",
-                                                 "profile", "rebalance", "statedump",   "top"};
-  constexpr std::string_view of_second_build[] = {
-      "accept", "damage",  "georep", "heal-progress", "lost-brick", "monitor",
-      "quota",  "recycle", "scrub",  "snapshot",      "status"};
-  if (refuses_unknown || std::ranges::count(of_first_build, action) > 0) return Void{};
-  // Both builds refuse an unknown status with EINVAL.
-  const Result<nlohmann::json> version = channel.send(msg::brick_status, {{"what", "version"}});
-  refuses_unknown = version.has_value();
-  if (version) return Void{};
-  if (version.error() != Errno::inval) return std::unexpected(version.error());
-  if (std::ranges::count(of_second_build, action) > 0) {
-    // The first build lacks this procedure, and the second one rejects the empty request.
-    const Result<nlohmann::json> probe = channel.send(msg::node_bitrot, nlohmann::json::object());
-    if (probe || probe.error() == Errno::inval) return Void{};
-    if (probe.error() != Errno::opnotsupp) return std::unexpected(probe.error());
-  }
-  return fail(Errno::opnotsupp, "glusterd",
-              fmt::format("{} runs an earlier release that lacks the action \"{}\"; restart it",
-                          channel.label, action));
-}
-
 }  // namespace
 
 std::string service_socket(const std::string& run_directory, std::string_view pid_file) {
@@ -181,7 +153,6 @@ void ServiceProcess::connect() {
   hooks.find = [this]() -> Result<Endpoint> { return Endpoint::unix_socket(service_.socket); };
   hooks.up = [this](Connection& connection) {
     connection.trust();  // answers may be long
-    refuses_unknown_ = std::make_shared<bool>(false);
     announce(true);
     changed_.notify_all();
   };
@@ -273,9 +244,6 @@ Result<nlohmann::json> ServiceProcess::ask(msg::BrickOpProc procedure,
   }
   const ControlChannel channel{client_->connection(), service_.name, service_.label,
                                lane_.now() + wait};
-  const std::shared_ptr<bool> refuses_unknown = refuses_unknown_;
-  if (question.contains("action"))
-    TRY_VOID(check_action(channel, text_in(question, "action"), *refuses_unknown));
   return channel.send(procedure, question);
 }
 

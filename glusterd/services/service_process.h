@@ -90,9 +90,6 @@ class ServiceProcess {
   const Log log_{"management"};
   std::unique_ptr<RpcClient> client_;
   std::function<void()> down_;
-  /// Whether the connected process is known to refuse unknown actions. Requests share the flag,
-  /// because they may outlive this object.
-  std::shared_ptr<bool> refuses_unknown_;
   bool is_announced_ = false;  // the last event was SVC_CONNECTED or BRICK_CONNECTED
   bool is_paused_ = false;
   Condition changed_;

@@ -16,7 +16,6 @@
 #include "glusterd/snapshots/capture_events.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/snapshot_retention.h"
@@ -61,8 +60,7 @@ std::string with_time_stamp(const std::string& name, std::int64_t time_s) {
 Outcome<Gfid> SnapshotCaptures::begin(Snapshot snapshot) {
   const Gfid id = snapshot.id = lane_.new_gfid();
   snapshot.coordinator = cluster_.state().node;
-  snapshot.has_options =
-      !snapshot.is_clone() && pool_version(cluster_.state()) >= snapshot_redundancy_version;
+  snapshot.has_options = !snapshot.is_clone();
   BeginSnapshot command{std::move(snapshot)};
   TRY(const ClusterState next, cluster_.preview(command));
   TRY(command.snapshot.missing_bricks, nodes_.check_ready(*next.snapshot_catalog.find(id)));
@@ -197,7 +195,6 @@ Outcome<Void> SnapshotCaptures::finish(const Snapshot& snapshot) {
         "the snapshot has less redundancy than the volume, because these bricks awaited heal: {}. "
         "Self-heal completes their copies while the snapshot is active",
         fmt::join(stale, ", ")));
-  if (pool_version(cluster_.state()) < heal_survey_version) stale.clear();
   TRY_VOID(cluster_.commit(FinishSnapshot{.id = snapshot.id,
                                           .expired = expired_snapshots(cluster_.state(), snapshot),
                                           .stale_bricks = std::move(stale)}));

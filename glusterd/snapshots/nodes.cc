@@ -11,7 +11,6 @@
 #include "glusterd/recycle/recycle.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/state/json_text.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/snapshot.h"
@@ -74,8 +73,7 @@ std::vector<Outcome<Json>> SnapshotNodes::ask_all(const std::vector<Brick>& bric
 }
 
 Outcome<std::set<std::string>> SnapshotNodes::check_ready(const Snapshot& capture) {
-  const bool may_lack_bricks =
-      !capture.is_clone() && pool_version(cluster_.state()) >= snapshot_redundancy_version;
+  const bool may_lack_bricks = !capture.is_clone();
   const std::vector<Brick>& bricks = capture.origin.bricks;
   const std::vector<Outcome<Json>> replies =
       ask_all(bricks, {{"action", "check"},
@@ -99,10 +97,8 @@ Outcome<std::set<std::string>> SnapshotNodes::check_ready(const Snapshot& captur
 Outcome<Void> SnapshotNodes::check_complete(const Snapshot& capture) {
   if (capture.missing_bricks.empty()) return Void{};
   const auto is_missing = [&](const Brick& brick) { return !has_captured(capture, brick); };
-  const Outcome<LossWarning> checked = [&]() -> Outcome<LossWarning> {
-    TRY_VOID(check_pool_can_survey(cluster_.state()));
-    return check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
-  }();
+  const Outcome<LossWarning> checked =
+      check_may_give_up(bricks_, capture.origin, is_missing, Occasion::capture);
   if (checked) return Void{};
   return refuse(fmt::format("the snapshot cannot do without {}, because {}",
                             fmt::join(capture.missing_bricks, ", "), checked.error().text),
@@ -150,12 +146,6 @@ std::vector<SnapshotBrickStatus> SnapshotNodes::status(const Snapshot& snapshot)
 Outcome<Json> SnapshotNodes::serve(const Json& args) {
   const std::string action = text_in(args, "action");
   if (action == "check") return serve_check(args);
-  // Earlier releases send this in a pool that has a node of release 0.2.0.
-  if (action == "inspect")
-    return refuse(
-        "a snapshot cannot do without a brick until all nodes are upgraded. Start the brick, or "
-        "upgrade Ashlar and restart glusterd on all nodes",
-        cli_protocol::op_errno::brick_down);
   if (action == "send") return serve_send(args);
   if (action == "status") return serve_status(id_in(args, "id"));
   return refuse(fmt::format("\"{}\" is not a snapshot request of this release", action));

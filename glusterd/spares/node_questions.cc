@@ -13,6 +13,7 @@
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/spares.h"
 #include "glusterd/state/json_text.h"
+#include "protocol/previous_release.h"
 #include "volfiles/graph_builder.h"
 
 namespace ashlar::glusterd {
@@ -33,12 +34,12 @@ Outcome<Json> ask_spare_question(Services& services, const Gfid& uuid, const Vol
   return std::move(reply.data);
 }
 
-/// Earlier releases require the field `inspects_files`.
 Outcome<Json> ask_about_loss(Services& services, const Volume& volume, const Brick& lost,
                              const Brick& survivor) {
-  return ask_spare_question(
-      services, survivor.node, volume,
-      {{"question", "lost-brick"}, {"leaf", leaf_name(volume, lost)}, {"inspects_files", false}});
+  return ask_spare_question(services, survivor.node, volume,
+                            {{"question", "lost-brick"},
+                             {"leaf", leaf_name(volume, lost)},
+                             {previous_release::inspects_files, false}});
 }
 
 Json local_brick_states(Services& services, const Volume& volume) {
@@ -67,14 +68,10 @@ Json local_outages(const Services& services, const Volume& volume) {
 
 Outcome<Json> ask_heal_daemon(Services& services, const Volume& volume, const Fields& fields) {
   TRY(const std::string leaf, fields.text("leaf"));
-  TRY(const bool inspects_files, fields.boolean("inspects_files"));
-  if (inspects_files)
-    return refuse(
-        "this node no longer compares bricks for a glusterd of an earlier release. Upgrade Ashlar "
-        "and restart glusterd on all nodes, or use 'gluster volume replace-brick'");
   const Result<Json> answer = services.self_heal.ask(
       volume.name, msg::xlator_op,
-      {{"action", "lost-brick"}, {"leaf", leaf}, {"inspects_files", false}}, spare_question_wait);
+      {{"action", "lost-brick"}, {"leaf", leaf}, {previous_release::inspects_files, false}},
+      spare_question_wait);
   if (!answer) return refuse(describe(answer.error()));
   return *answer;
 }

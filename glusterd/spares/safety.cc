@@ -46,8 +46,6 @@ Outcome<Void> check_pool_is_ready(const Services& services, const Volume& volume
         volume.name));
   if (std::ranges::any_of(volume.bricks, &Brick::is_decommissioned))
     return refuse("a remove-brick task has not been committed or stopped");
-  if (const Outcome<Void> can_survey = check_pool_can_survey(services.cluster.state()); !can_survey)
-    return refuse(can_survey.error().text + ". Until then, use 'gluster volume replace-brick'");
   const std::size_t nodes = services.pool.others().size() + 1;
   if (nodes > 1 &&
       is_quorum(nodes / 2, nodes,

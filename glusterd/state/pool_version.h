@@ -7,6 +7,11 @@
 
 namespace ashlar::glusterd {
 
+/// The version of the previous release. A pool with an older node accepts no command, and such a
+/// node cannot join. Its links are not refused, because after an upgrade of all nodes at once, the
+/// member list has the old versions until the nodes have elected a leader.
+inline constexpr std::uint32_t pool_version_min = 7;
+
 /// The lowest pool version whose nodes apply the command as this release does.
 std::uint32_t required_pool_version(const Command& command);
 

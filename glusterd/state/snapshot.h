@@ -24,9 +24,6 @@ namespace ashlar::glusterd {
 
 struct ClusterState;
 
-/// The first pool version in which a snapshot records its volume's options, and may lack bricks.
-inline constexpr std::uint32_t snapshot_redundancy_version = 3;
-
 /// Users see only complete snapshots. In the last two phases, the record remains until the nodes
 /// have done the work on all of `pending_bricks`.
 enum class SnapshotPhase : std::uint8_t { capturing, complete, restoring, deleting };

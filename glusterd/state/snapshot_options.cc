@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "glusterd/state/pool_version.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 
@@ -63,20 +62,19 @@ std::map<std::string, std::string> reading_options(const ClusterState& state,
 
 CloneSettings clone_settings(const ClusterState& state, const Snapshot& source) {
   const VolumeRecord origin = recorded_origin(state, source);
-  const bool is_supported = pool_version(state) >= snapshot_redundancy_version;
   const bool has_same_sets =
       std::ranges::equal(geometries_of(origin.volume), geometries_of(source.origin), {},
                          &Geometry::set_size, &Geometry::set_size);
   CloneSettings settings;
   for (const auto& [key, value] : origin.volume.options) {
     if (follows_origin(key) || key == "features.shard") continue;
-    if (is_supported && clone_value(key) == CloneValue::recorded &&
+    if (clone_value(key) == CloneValue::recorded &&
         (has_same_sets || !key.starts_with("cluster.quorum-")))
       settings.options[key] = value;
     else if (parse_boolean(value).value_or(true))
       settings.dropped.push_back(key);
   }
-  if (is_supported) settings.quota_limits = *origin.quota_limits;
+  settings.quota_limits = *origin.quota_limits;
   return settings;
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "glusterd/state/pool_version.h"
-#include "glusterd/state/size/state_size.h"
 #include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
@@ -46,7 +45,6 @@ Result<Void> Cluster::set_aside_all_but(const ClusterState& rest) {
 
 Outcome<Change> Cluster::commit(const Command& command) {
   TRY_VOID(check_pool_version(state_, command));
-  TRY_VOID(check_state_size(state_, command));
   if (committer_) return committer_(command);
   const std::lock_guard lock(changing_);
   ClusterState next = state_;
@@ -101,7 +99,6 @@ void Cluster::save(const ClusterState& next, Change change) {
 
 Outcome<ClusterState> Cluster::preview(const Command& command) const {
   TRY_VOID(check_pool_version(state_, command));
-  TRY_VOID(check_state_size(state_, command));
   ClusterState next = state_;
   TRY_VOID(next.apply(command));
   return next;

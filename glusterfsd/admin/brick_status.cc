@@ -10,10 +10,12 @@
 #include "glusterfsd/heap_use.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
+#include "protocol/brick/refused_clients.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/cluster/thin_arbiter_link.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/previous_release.h"
 
 namespace ashlar {
 namespace {
@@ -71,8 +73,9 @@ Result<Json> admission_json(Graph& graph) {
                        {"process", one.process},
                        {"proof", one.proof},
                        {"has_password", one.has_password}});
-  return Json{
-      {"rules", server->rules().encode()}, {"clients", clients}, {"can_squash_grants", true}};
+  return Json{{"rules", server->rules().encode()},
+              {"clients", clients},
+              {previous_release::sign_of_brick_process, true}};
 }
 
 /// The list is absent if the brick keeps no records of changed names.
@@ -86,7 +89,18 @@ Result<Json> older_clients_json(Graph& graph) {
   Json clients = Json::array();
   for (const std::string& uid : name_votes::find<Ids>(reply.xdata).value_or(Ids()))
     clients.push_back({{"uid", uid}});
-  return Json{{"older_clients", std::move(clients)}, {"undoes_trash", true}};
+  return Json{{"older_clients", std::move(clients)}, {previous_release::undoes_trash, true}};
+}
+
+Json refused_clients_json(Graph& graph) {
+  Json clients = Json::array();
+  if (const auto* server = dynamic_cast<const RefusalSource*>(&graph.top()))
+    for (const RefusedClient& one : server->refused_clients())
+      clients.push_back({{"uid", one.uid},
+                         {"process", one.process},
+                         {"reason", one.reason},
+                         {"is_misdirected", one.cause == RefusedClient::Cause::wrong_brick}});
+  return Json{{"clients", std::move(clients)}};
 }
 
 Json memory_json() {
@@ -160,6 +174,7 @@ Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "client-list") return Json{{"processes", processes_json(graph)}};
   if (what == "admission") return admission_json(graph);
   if (what == "name-records") return older_clients_json(graph);
+  if (what == "refused-clients") return refused_clients_json(graph);
   if (what == "removal") return removal_json(graph);
   if (what == "mem") return Json{{"mem", memory_json()}};
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};

@@ -11,10 +11,6 @@
 namespace ashlar {
 
 Result<nlohmann::json> check_lost_brick(Graph& graph, const nlohmann::json& question) {
-  if (question.at("inspects_files").get<bool>())
-    return fail(Errno::opnotsupp, "glustershd",
-                "the self-heal daemon of this release does not compare bricks; upgrade Ashlar and "
-                "restart glusterd on all nodes");
   const std::string name = question.at("leaf").get<std::string>();
   Xlator* lost = graph.find(name);
   if (lost == nullptr || lost->parents().size() != 1)

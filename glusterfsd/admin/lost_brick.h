@@ -9,8 +9,7 @@ namespace ashlar {
 
 /// Checks that the brick behind the translator `leaf` is unreachable. Returns {is_replaceable,
 /// obstacle}. Suspends.
-/// errors  noent: the graph has no such leaf · opnotsupp: the question has `inspects_files`, with
-///         which an earlier glusterd also asks whether the other bricks have every change
+/// errors  noent: the graph has no such leaf
 Result<nlohmann::json> check_lost_brick(Graph& graph, const nlohmann::json& question);
 
 }  // namespace ashlar

@@ -99,10 +99,6 @@ bool is_importable_secret(std::string_view text) {
   return is_printable(text) && text.size() >= 8 && text.size() <= imported_bytes_max;
 }
 
-bool has_generated_form(const AccessKey& key) {
-  return is_word(key.id, "") && is_word(key.secret, secret_signs);
-}
-
 std::string format_access_keys(std::span<const AccessKey> keys) {
   std::string text;
   for (const AccessKey& key : keys) {

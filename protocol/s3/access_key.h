@@ -39,9 +39,6 @@ bool is_key_name(std::string_view text);
 bool is_importable_id(std::string_view text);
 /// Whether an administrator may import this secret: it has 8 to 128 printable ASCII characters.
 bool is_importable_secret(std::string_view text);
-/// Whether the ID and the secret have only the characters of generated ones. Releases up to 0.4.0
-/// accept no others.
-bool has_generated_form(const AccessKey& key);
 
 /// Returns the keys separated by commas, each as NAME:ID:SECRET:UID:GID:GROUPS:FLAGS. The elements
 /// of GROUPS and FLAGS are separated by '+', and the flags are "create-buckets" and "read-only".

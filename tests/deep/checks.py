@@ -154,8 +154,7 @@ def all_checks() -> Iterator[Check]:
     for file in files_of("kubernetes"):
         yield Check(file, partial(run_with_kubernetes, file), file)
     yield Check("package/install", run_package_installation, has_own_build=True)
-    for release in reversed(releases):
-        yield Check(f"package/upgrade-{release}", partial(run_package_upgrade, release), has_own_build=True)
+    yield Check(f"package/upgrade-{releases[-1]}", partial(run_package_upgrade, releases[-1]), has_own_build=True)
     for name in ("gcc16", "arm64", "rhel9", "boost", "openssl", "rpm"):
         yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
     yield Check("sanitize", run_sanitized, has_own_build=True)

@@ -21,9 +21,7 @@ def content_of(path):
         return None
 
 
-@quick
-@timeout(120)
-def test_a_client_that_confuses_two_servers_reads_and_writes_no_garbage(box):
+def check_confused_client(box, product):
     nodes = make_pool(box, 3)
     for node in nodes:
         resolve(node, nodes * 2)
@@ -36,7 +34,7 @@ def test_a_client_that_confuses_two_servers_reads_and_writes_no_garbage(box):
     right = nodes[0].mount(nodes[0], "vol")
     for number in range(10):
         (right / f"old{number}").write_bytes(data)
-    client = box.node(glusterd=False)
+    client = box.node(product, glusterd=False)
     resolve(client, [nodes[0], nodes[2], nodes[1], *nodes])
     confused = client.mount(nodes[0], "vol")
     assert [content_of(confused / f"old{number}") == data for number in range(10)] == [True] * 10
@@ -44,3 +42,10 @@ def test_a_client_that_confuses_two_servers_reads_and_writes_no_garbage(box):
     assert (right / "new").read_bytes() == data
     logs = "".join(path.read_text() for path in client.logs.glob("*.log"))
     assert "the address of brick vol-client-1@" in logs and "leads to brick vol-client-2@" in logs
+    wait_for("the report", lambda: "leads to brick vol-client-" in nodes[0].gluster("health", check=False).stdout)
+
+
+@quick
+@timeout(120)
+def test_a_client_that_confuses_two_servers_reads_and_writes_no_garbage(box):
+    check_confused_client(box, box.ours)

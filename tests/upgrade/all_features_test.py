@@ -1,4 +1,4 @@
-"""A pool of the previous release, with its features in use, is upgraded by the steps in docs/guide/installing.md.
+"""A pool of the previous release, with its features in use, is upgraded by the steps in docs/guide/upgrading.md.
 
 The tests are rows of the table of feature pairs whose event is the upgrade. The previous release switches each feature
 on and proves that it is active, and the new one has to pass the feature's check. Meanwhile the witness writes and syncs
@@ -8,17 +8,14 @@ through descriptors that it opened before, holds a lock and lists a directory, a
 import signal
 
 from lib import restarts
-from lib.case import Inapplicable, timeout
+from lib.case import timeout
 from lib.ok_to_stop import wait_until_ok
 from lib.pairs.events import Event
 from lib.pairs.run import run_row
 from lib.pairs.table import QUICK_ROW, Row, largest_sets
 from lib.pool import connected
 from lib.shell import wait_for
-from upgrade.previous import has_older_pool_version, previous_release, previous_version, try_newer_command
-
-# No release before 0.4.0 can switch the first two on, and none before 0.5.0 the others.
-NEW_FEATURES = {"secured", "handles", "s3-policies", "s3-versions", "s3-object-lock", "s3-lifecycle"}
+from upgrade.previous import previous_release
 
 
 class RollingUpgrade(Event):
@@ -32,7 +29,7 @@ class RollingUpgrade(Event):
         self.release = release
 
     def second_host(self, site):
-        """This client is upgraded before the servers. One of 0.2.0 can list a migrating file twice."""
+        """This client is upgraded before the servers."""
         return site.box.node(self.release, glusterd=False)
 
     def before_changes(self, site):
@@ -40,12 +37,9 @@ class RollingUpgrade(Event):
 
     def halfway(self, site):
         self._upgrade(site, site.nodes[1])
-        result = try_newer_command(site.nodes[0], site.volume.name)
-        assert (result.returncode != 0) == has_older_pool_version(), result
 
     def after_changes(self, site):
         self._upgrade(site, site.nodes[2])
-        wait_for("the newer command", lambda: try_newer_command(site.node, site.volume.name).returncode == 0)
         self._install(site.client)
         restarts.restart(site.writer)
         site.heal()
@@ -70,8 +64,6 @@ class RollingUpgrade(Event):
 def _add_test(row):
     @timeout(900)
     def test(box):
-        if previous_version() == "0.1.0":
-            raise Inapplicable("release 0.1.0 lacks most of these features")
         event = RollingUpgrade(box.ours)
         box.ours = previous_release()  # for all new nodes
         run_row(box, row, event)
@@ -80,8 +72,7 @@ def _add_test(row):
     globals()[test.__name__] = test
 
 
-# Sharded volumes of 0.2.0 have no delegations.
-_add_test(QUICK_ROW._replace(event="none", features=QUICK_ROW.features - {"read-delegations"}))
+_add_test(QUICK_ROW._replace(event="none"))
 for _number, _features in enumerate(largest_sets()):
     _add_test(Row(("replica3", "2x3", "arbiter")[_number % 3], "unsharded", "none", "snaps")
-              .adding(*_features - NEW_FEATURES))
+              .adding(*_features))

@@ -11,7 +11,7 @@ from lib.case import timeout
 from lib.pool import PoolVolume
 from lib.rename_link import OPTIONS, UNLINK
 from lib.shell import wait_for
-from upgrade.previous import only_from_0_3, previous_pool_version, previous_release
+from upgrade.previous import previous_release
 
 
 class Folder:
@@ -37,7 +37,6 @@ class Folder:
 
 def new_volume(box, bricks):
     """Returns a distributed volume, and a mount of the previous release."""
-    only_from_0_3()
     node = box.node()
     volume = PoolVolume.across([node] * bricks)
     for option in OPTIONS:
@@ -85,17 +84,10 @@ def test_the_file_has_one_of_its_names(box):
 
 
 @timeout(180)
-def test_the_check_recovers_a_file_that_was_to_replace_one_on_a_third_subvolume(box):
-    """See docs/reference/known-faults.md."""
-    for volume, old, source, target in interrupted_renames(box, [(2, 1)]):
+def test_a_file_replaces_one_on_a_third_subvolume(box):
+    for _, old, source, target in interrupted_renames(box, [(2, 1)]):
         os.listdir((old / target).parent)
-        found = contents(old, target, source)
-        if previous_pool_version() >= 6:  # A client of release 0.4.0 completes the rename itself.
-            assert found == ["new", None], found
-            continue
-        assert found == ["old", None], found
-        volume.node.gluster("volume", "check", volume.name, "repair", "min-age", "0")
-        wait_for("the renamed file", lambda: [one.read_text() for one in (old / "lost+found").glob("*")] == ["new"])
+        assert contents(old, target, source) == ["new", None]
 
 
 @timeout(180)

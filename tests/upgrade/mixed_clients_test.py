@@ -7,12 +7,11 @@ import shutil
 from e2e.no_root_squash_test import ALICE, OPTIONS, fails, write
 from e2e.shard_mounts_test import FRESH, data
 from lib import kinds, rolling
-from lib.case import Inapplicable, expect_errno, timeout
-from lib.missed_removal import check_missed_removal
+from lib.case import expect_errno, timeout
 from lib.pool import connected, probe
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_pool_version, previous_release
+from upgrade.previous import previous_release, storing_release
 
 
 def lose_directory(brick, name):
@@ -58,7 +57,7 @@ def test_a_previous_client_heals_a_read_only_volume_but_cannot_write_to_it(box):
 
 def upgraded(box, kind, prepare):
     """Returns a volume on which `prepare(mount)` has run with the previous release."""
-    node = box.node(previous_release())
+    node = box.node(storing_release())
     volume = kinds.create(node, kind)
     mounts = []
 
@@ -121,10 +120,3 @@ def test_a_previous_subdirectory_mount_finds_the_shards_in_the_root(box):
     (whole / "a" / "second").write_bytes(data(2))
     assert (whole / "a" / "first").read_bytes() == data(1) and (old / "second").read_bytes() == data(2)
     assert all((brick / ".shard").is_dir() for brick in volume.bricks)
-
-
-@kinds.for_kinds("distribute", "2x3")
-def remove_brick_loses_no_file_of_an_old_client_that_missed_it(box, kind):
-    if previous_pool_version() >= 5:
-        raise Inapplicable("a client of release 0.3.0 learns of the change from the bricks, and stops writing")
-    check_missed_removal(box, previous_release(), 1 if kind == "distribute" else 3)

@@ -5,43 +5,22 @@ from lib.pool import PoolVolume, connected, kill_host, probe
 from lib.receiver import Receiver
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import has_older_pool_version, previous_pool_version, previous_release, try_newer_command
-
-
-def check_refusal_of_version_2(old, new, spare, receiver):
-    for program, *words in (
-        ("gluster", "peer", "label", old.address, "rack=r1"),
-        ("gluster", "peer", "maintenance", old.address, "on"),
-        ("gluster", "volume", "spare", "vol", "add", spare, "force"),
-        ("gluster", "volume", "set", "vol", "cluster.spare-after", "60"),
-        ("gluster", "volume", "set", "vol", "diagnostics.trace-sample", "1"),
-        ("gluster-eventsapi", "webhook-add", receiver.url("/hook")),
-    ):
-        refused = new.run([new.product.program(program), *words], check=False)
-        assert "until all nodes are upgraded" in refused.stderr, words
+from upgrade.previous import previous_release
 
 
 @timeout(180)
-def test_new_settings_are_refused_and_old_commands_work(box):
+def test_settings_and_commands_work(box):
     old, new, other = nodes = [box.node(previous_release()), box.node(), box.node()]
     for node in (new, other):
         probe(old, node)
     wait_for("the pool", lambda: all(connected(node) == 2 for node in nodes))
     volume = PoolVolume.across([new, old, other], "replica", "3")
     spare = f"{new.address}:{box.new_store(kind='dir')}/spare"
-    result = try_newer_command(new, "vol")
-    if has_older_pool_version():
-        assert "until all nodes are upgraded" in result.stderr, result
-    else:
-        assert result.returncode == 0, result
     with Receiver(*nodes) as receiver:
-        if previous_pool_version() == 1:
-            check_refusal_of_version_2(old, new, spare, receiver)
-        else:
-            url = receiver.url("/hook")
-            new.run([new.product.program("gluster-eventsapi"), "webhook-add", url])
-            status = [old.product.program("gluster-eventsapi"), "status"]
-            wait_for("the webhook on the old node", lambda: url in old.run(status).stdout)
+        url = receiver.url("/hook")
+        new.run([new.product.program("gluster-eventsapi"), "webhook-add", url])
+        status = [old.product.program("gluster-eventsapi"), "status"]
+        wait_for("the webhook on the old node", lambda: url in old.run(status).stdout)
 
     kill_host(new)
     wait_for("the end of glusterd", lambda: not new.pids("glusterd"))
@@ -57,5 +36,4 @@ def test_a_client_of_the_previous_release_uses_a_traced_volume(box):
     client = box.node(previous_release(), glusterd=False)
     volume = Volume.create(box.node(), options=[("diagnostics.trace-sample", "1")])
     (client.mount(volume.node, "vol") / "file").write_text("x")
-    # The first release returns from close before the brick has the data.
-    wait_for("the write", lambda: (volume.brick / "file").read_text() == "x")
+    assert (volume.brick / "file").read_text() == "x"

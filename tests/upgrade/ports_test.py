@@ -1,4 +1,4 @@
-"""A volume whose bricks have the random ports of an earlier release keeps working."""
+"""A volume keeps the ports of its bricks through an upgrade."""
 
 import contextlib
 

@@ -19,7 +19,7 @@ from lib.pool import probe
 from lib.product import Product
 from lib.sandbox import Sandbox
 from lib.shell import run, wait_for
-from upgrade.previous import only_from_0_4, previous_release
+from upgrade.previous import previous_release, storing_release
 
 OPTIONS = (("cluster.brick-restart", "off"), ("cluster.disperse-self-heal-daemon", "disable"))
 # The files in "unread" are not used between the upgrade and the next power loss.
@@ -221,8 +221,8 @@ def two_power_losses_with_a_dead_disk(rack: Rack) -> None:
 def add_upgrade_test(event: Callable[[Rack], None], form: str, file_system: str) -> None:
     @timeout(300)
     def test(box: Sandbox) -> None:
-        only_from_0_4()
-        rack = Rack(box, form, file_system, previous_release(), previous_release())
+        release = storing_release(since="0.4.0")  # earlier ones can return garbage after a power loss
+        rack = Rack(box, form, file_system, release, release)
         rack.write_checkpointed_files("old")
         rack.write_files("recent")
         event(rack)
@@ -247,7 +247,6 @@ add_upgrade_test(two_power_losses_with_a_dead_disk, "disperse", "xfs")
 
 def check_mixed_releases(box: Sandbox, servers: Product, client: Product) -> None:
     """One brick loses power, and later all do."""
-    only_from_0_4()
     rack = Rack(box, "disperse", "xfs", servers, client)
     rack.write_files("recent")
     a_power_loss_of_one_brick(rack)
@@ -272,7 +271,6 @@ def test_a_current_client_on_previous_bricks(box: Sandbox) -> None:
 
 @timeout(300)
 def test_a_previous_client_keeps_the_files_between_two_power_losses_of_current_bricks(box: Sandbox) -> None:
-    only_from_0_4()
     rack = Rack(box, "disperse6", "xfs", box.ours, previous_release())
     rack.write_checkpointed_files("old")
     rack.write_files("recent")
@@ -284,7 +282,6 @@ def test_a_previous_client_keeps_the_files_between_two_power_losses_of_current_b
 
 def check_downgrade(box: Sandbox, heals_first: bool) -> None:
     """The second node is never upgraded, so the first one may go back."""
-    only_from_0_4()
     rack = Rack(box, "disperse", "xfs", previous_release(), previous_release())
     probe(rack.node, box.node(previous_release()))
     rack.stop_bricks(signal.SIGTERM)

@@ -10,8 +10,7 @@ from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import (has_older_pool_version, previous_pool_version, previous_release, previous_version,
-                              try_newer_command)
+from upgrade.previous import PREVIOUS_VERSION, previous_release, storing_release
 
 
 def make_volumes(nodes):
@@ -72,39 +71,19 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
         for one in nodes:
             one.gluster("volume", "set", "copies", f"user.from-{one.name}", node.name)
         wait_for("one configuration", lambda: len({definitions(one) for one in nodes}) == 1)
-        if not has_older_pool_version():
-            accepted = try_newer_command(node, "copies")
-            assert accepted.returncode == 0, accepted
-        elif node is not nodes[-1]:
-            refused = try_newer_command(node, "copies")
-            assert refused.returncode != 0 and nodes[-1].address in refused.stderr, refused
-            assert "older release" in node.gluster("doctor", check=False).stdout
     for client in clients:
         assert client.finish() > 10
 
-    for node in nodes:
-        wait_for("the newer command", lambda n=node: try_newer_command(n, "copies").returncode == 0, poll_s=0.5)
     for volume in volumes:
         for user in users:
             mount = user.mount(nodes[1], volume.name, "acl")
             trees.assert_same(expected[volume.name], trees.manifest(mount / "tree"))
             mount.unmount()
 
-    latecomer = box.node(previous)
-    token = latecomer.gluster("peer", "accept").stdout.split()[-1]
-    probed = nodes[0].gluster("peer", "probe", latecomer.address, "token", token, check=False)
-    if has_older_pool_version():
-        assert probed.returncode != 0 and "older release" in probed.stderr, probed
-    else:
-        assert probed.returncode == 0, probed
-    # The pool remembers the version of a node that is down.
-    power_off([nodes[2]])
-    wait_for("the newer command", lambda: try_newer_command(nodes[0], "copies").returncode == 0, poll_s=0.5)
-
 
 @timeout(120)
 def test_a_standalone_node_keeps_its_volume(box):
-    node = box.node(previous_release())
+    node = box.node(storing_release())
     volume = PoolVolume.across([node] * 3, "replica", "3")
     expected, before = fill(node, volume), definitions(node)
     volfiles = f"/var/lib/glusterd/vols/{volume.name}/*.vol"
@@ -133,9 +112,6 @@ def test_the_health_report_covers_nodes_and_bricks_of_the_previous_release(box):
     wait_for("three bricks", lambda: states() == ["online"] * 3, poll_s=0.5)
     wait_for("the election and the new self-heal daemon", lambda: health(nodes[0])[0] == 0, poll_s=0.5)
     screen = nodes[0].gluster("health").stdout
-    if previous_pool_version() == 1:
-        assert "it runs an older release" in screen and "unknown on 2 nodes" in screen, screen
-    else:
-        assert f"{previous_version()} on 2 nodes" in screen, screen
+    assert f"{PREVIOUS_VERSION} on 2 nodes" in screen, screen
     Volume(nodes[1], volume.name, volume.bricks[1]).kill_brick()
     wait_for("the dead brick", lambda: states() == ["online", "offline", "online"], poll_s=0.5)

@@ -7,12 +7,12 @@ import threading
 
 from interop.take_over_test import all_connected, hand_to_glusterfs
 from lib import copies, credentials, fragments, s3
-from lib.case import Inapplicable, timeout
+from lib.case import timeout
 from lib.ok_to_stop import wait_until_ok
 from lib.pool import PoolVolume, probe
 from lib.rolling import SteadyClient, healed, serve
 from lib.shell import wait_for
-from upgrade.previous import previous_pool_version, previous_release
+from upgrade.previous import previous_release
 
 PAUSE_S = 0.2
 
@@ -163,8 +163,6 @@ class Site:
 
 @timeout(900)
 def test_nothing_is_lost_and_glusterfs_takes_the_volumes_back(box):
-    if previous_pool_version() < 6:
-        raise Inapplicable("releases before 0.4.0 cannot secure a pool")
     site = Site(box)
     site.assert_secured()
     mounts = [site.mount(site.hosts[0], volume) for volume in site.volumes]

@@ -1,4 +1,4 @@
-"""The bricks of a dispersed volume change their release while they have undo logs."""
+"""The bricks of a dispersed volume are upgraded while they have undo logs."""
 
 import contextlib
 import os
@@ -8,22 +8,16 @@ import signal
 from lib import fragments
 from lib.case import timeout
 from lib.disks import DiskVolume
-from lib.pool import connected, probe
 from lib.shell import wait_for
-from upgrade.previous import only_from_0_3, previous_pool_version, previous_release
+from upgrade.previous import storing_release
 
 OPTIONS = (("disperse.eager-lock-timeout", "60"), ("performance.write-behind", "off"), ("cluster.brick-restart", "off"))
 SYNCED = random.Random(1).randbytes(200_000)
 OVERWRITTEN = SYNCED[:100] + bytes(100) + SYNCED[200:]
-SLOTS = ".glusterfs/unlink/undo-slots"
 
 
 def previous_volume(box):
-    """The second node is never upgraded, so the first one may go back."""
-    only_from_0_3()
-    node = box.node(previous_release())
-    probe(node, box.node(previous_release()))
-    return DiskVolume.on_disks(node, "disperse", options=OPTIONS)
+    return DiskVolume.on_disks(box.node(storing_release(since="0.3.0")), "disperse", options=OPTIONS)
 
 
 def have_undo_logs(volume):
@@ -64,7 +58,7 @@ def install(volume, release):
         if not disk.path.is_mount():
             disk.mount()
     node.start_glusterd()
-    wait_for("the bricks", lambda: connected(node) == 1 and all(map(volume.is_brick_up, range(3))), poll_s=0.3)
+    wait_for("the bricks", lambda: all(map(volume.is_brick_up, range(3))), poll_s=0.3)
 
 
 def check_file(volume, name, expected):
@@ -93,13 +87,10 @@ def test_bricks_are_upgraded_after_a_kill(box):
     check_file(volume, "file", OVERWRITTEN)
 
 
-@timeout(400)
-def test_bricks_are_upgraded_go_back_and_are_upgraded_again_after_power_losses(box):
+@timeout(300)
+def test_bricks_are_upgraded_after_a_power_loss(box):
     volume = previous_volume(box)
-    for number, release in enumerate((box.ours, previous_release(), box.ours)):
-        with unsynced_overwrite(volume, f"file{number}"):
-            # Bricks use slots only if every node of the pool can read them.
-            assert {(brick / SLOTS).exists() for brick in volume.bricks} == {previous_pool_version() >= 6}
-            volume.lose_power(0, 1, 2)
-        install(volume, release)
-        check_file(volume, f"file{number}", SYNCED)
+    with unsynced_overwrite(volume, "file"):
+        volume.lose_power(0, 1, 2)
+    install(volume, box.ours)
+    check_file(volume, "file", SYNCED)

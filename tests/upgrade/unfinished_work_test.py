@@ -19,28 +19,10 @@ from lib.rename_link import OPTIONS
 from lib.rolling import SteadyClient, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import only_from_0_3, previous_pool_version, previous_release
+from upgrade.previous import previous_release
 
 PROGRAMS = 12
 CACHE_S = 1.1
-
-
-def had_atomic_renames():
-    return previous_pool_version() >= 6
-
-
-class NonAtomicProgram(Program):
-    """An interrupted rename before release 0.4.0 can leave both names, and only heal makes its outcome final."""
-
-    def observe(self, mount, is_acknowledged):
-        self.is_acknowledged = is_acknowledged
-
-    def observe_after_heal(self, mount):
-        with_both_names = self.files | {self.move[1]: self.files[self.move[0]]}
-        if not self.is_acknowledged and self.read(mount) == with_both_names:
-            self.files = with_both_names
-        else:
-            super().observe(mount, self.is_acknowledged)
 
 
 class Upgrade:
@@ -65,8 +47,8 @@ class Upgrade:
     def client(self, release, seed):
         return contextlib.closing(Client(self.volume, self.ports, seed, self.box.node(release, glusterd=False)))
 
-    def new_programs(self, kind, mount, count):
-        programs = [kind(len(self.programs) + number, mount) for number in range(count)]
+    def new_programs(self, mount, count):
+        programs = [Program(len(self.programs) + number, mount) for number in range(count)]
         self.programs += programs
         for one in programs:
             if one.saves:
@@ -89,8 +71,8 @@ class Upgrade:
 
     def upgrade_node(self, node, old, new):
         self.volume.wait_for_bricks(old.mount, self.brick_count)
-        interrupted = self.new_programs(Program if had_atomic_renames() else NonAtomicProgram, old.mount, PROGRAMS)
-        missed = self.new_programs(Program, old.mount, 4)
+        interrupted = self.new_programs(old.mount, PROGRAMS)
+        missed = self.new_programs(old.mount, 4)
         self.command("heal", "disable")
         self.interrupt(interrupted, old, new)
         power_off([node])
@@ -110,10 +92,7 @@ class Upgrade:
         following = self.nodes[(self.nodes.index(node) + 1) % 3]
         wait_until_ok(node, following)
         for one in interrupted:
-            if had_atomic_renames():
-                assert one.read(new.mount) == one.files, (one.read(new.mount), one.files)
-            else:
-                one.observe_after_heal(new.mount)
+            assert one.read(new.mount) == one.files, (one.read(new.mount), one.files)
         wait_until_ok(node, following)
 
     def why_not_atomic(self):
@@ -135,7 +114,6 @@ class Upgrade:
 
 
 def run_upgrade(box, form, options=()):
-    only_from_0_3()
     with ThreadPoolExecutor(PROGRAMS) as threads, contextlib.ExitStack() as stack:
         pool = Upgrade(box, threads, form, options)
         new = stack.enter_context(pool.client(box.ours, 10))
@@ -144,19 +122,14 @@ def run_upgrade(box, form, options=()):
             load = [SteadyClient(client.node, pool.nodes, pool.volume, pause_s=0.3) for client in (old, new)]
             for node in pool.nodes:
                 pool.upgrade_node(node, old, new)
-                if had_atomic_renames():
-                    assert not pool.why_not_atomic()
-                    continue
-                cause = "runs GlusterFS or a release" if node is pool.nodes[-1] else "runs a release"
-                assert cause in pool.why_not_atomic()
+                assert not pool.why_not_atomic()
             pool.check_files(old.mount)
             assert all(client.finish() > 10 for client in load)
-        wait_for("atomic changes of names", lambda: not pool.why_not_atomic(), poll_s=0.5)
 
         # The victim has been mounted since all bricks ran the previous release.
         other = stack.enter_context(pool.client(box.ours, 20))
         before = pool.rollbacks()
-        pool.interrupt(pool.new_programs(Program, new.mount, PROGRAMS), new, other)
+        pool.interrupt(pool.new_programs(new.mount, PROGRAMS), new, other)
         assert pool.rollbacks() > before
         pool.overwrite(other.mount)
         pool.check_files(other.mount)

@@ -2,14 +2,14 @@
 
 import os
 
-from lib import kinds, rebalance, trees
+from lib import rebalance, trees
 from lib.case import timeout
 from lib.disks import FORMS, SHARDS
 from lib.rolling import healed, power_off
 from lib.shell import wait_for
 from lib.volume import Volume
 from lib.volume_check import assert_clean, check
-from upgrade.previous import only_before_0_2, previous_release
+from upgrade.previous import storing_release
 
 SHARD = 4 << 20
 
@@ -38,7 +38,7 @@ def fill(volume):
 
 @timeout(600)
 def test_volumes_of_the_previous_release_have_no_findings(box):
-    node = box.node(previous_release())
+    node = box.node(storing_release())
     volumes = {}
     for kind in ("distribute", "2x3", "arbiter", "2xdisperse", "stripe"):
         form, bricks = FORMS[kind]
@@ -63,20 +63,3 @@ def test_volumes_of_the_previous_release_have_no_findings(box):
         assert_clean(volume)
         assert check(volume, "purge", status=0)["finding"] == []
         trees.assert_same(expected[kind], trees.manifest(node.mount(node, volume.name, "acl") / "tree"))
-
-
-def test_bricks_of_the_previous_release_are_named_and_nothing_is_repaired(box):
-    only_before_0_2("the volume check")
-    node = box.node(previous_release())
-    volume = kinds.create(node, "sharded-distribute")
-    fill(volume)
-    node.kill_glusterd()
-    node.install(box.ours)
-    node.start_glusterd()
-    wait_for("the old bricks", lambda: all(volume.is_brick_up(index) for index in range(2)))
-    # A restarted glusterd learns the ports of running bricks a moment later.
-    wait_for("the ports of the bricks", lambda: "not online" not in (check(volume)["error"] or ""), poll_s=0.3)
-    refusal = check(volume, "repair", status=2)["error"]
-    assert "runs an earlier release" in refusal, refusal
-    report = check(volume, status=2)
-    assert report["finding"] == [] and "runs an earlier release" in report["problem"][0], report

@@ -52,7 +52,7 @@ check_dependencies() {
 
 provide_dependencies() {
   local packages=(--demo)
-  [[ -n $source ]] || source=$(has_packages 0.3.0 && echo packages || echo tree)
+  [[ -n $source ]] || source=$(has_packages 0.5.0 && echo packages || echo tree)
   # The development build is the cheapest, but needs clang from apt. With --quick, an existing build keeps its compiler.
   build_options=(--quick)
   if [[ ! -f $root/build/build.ninja && -e /etc/debian_version ]]; then build_options=(--develop); fi
@@ -126,8 +126,6 @@ choose_form() {
 
 # Ends the demo if its form cannot serve the options.
 check_form() {
-  [[ $form == full || $source != packages ]] || has_packages 0.5.0 ||
-    fail "this form needs release 0.5.0 or later; upgrade the packages, or add --from-source"
   [[ $form == s3 ]] || return 0
   # The path of a socket is limited to 107 bytes.
   [[ $dir =~ ^[A-Za-z0-9/._+-]{1,78}$ ]] ||

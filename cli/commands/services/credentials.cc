@@ -119,11 +119,6 @@ Output show_pool_secure(const Exchange& exchange) {
   return exchange.xml ? document(exchange.reply, std::move(body)) : success(out);
 }
 
-/// A glusterd of an earlier release does not send this member.
-bool squashes_root(const Json& grant) {
-  return grant.contains("squashes_root") && flag(grant, "squashes_root");
-}
-
 void describe_grant(Element& element, const Json& grant) {
   const std::int64_t expires_s = number(grant, "expires_s");
   element.add("name", text(grant, "name"));
@@ -132,7 +127,7 @@ void describe_grant(Element& element, const Json& grant) {
   element.add("created", number(grant, "created_s"));
   element.add("expires", expires_s == 0 ? "N/A" : std::to_string(expires_s), JsonType::number);
   element.add("expired", flag(grant, "has_expired"));
-  element.add("rootSquash", squashes_root(grant));
+  element.add("rootSquash", flag(grant, "squashes_root"));
 }
 
 /// The shell usually creates the file of a redirection readable for all users.
@@ -142,31 +137,11 @@ bool make_output_private() {
          ::fchmod(STDOUT_FILENO, status.st_mode & S_IRWXU) == 0;
 }
 
-/// A glusterd of an earlier release ignores the request for squashing. Its credential is withheld,
-/// so nobody can use the grant that it has added.
-Output refuse_unsquashed(const Exchange& exchange) {
-  const Json& grant = object(exchange.reply.data, "grant");
-  const Reply refusal{
-      .op_ret = -1,
-      .op_errno = cli_protocol::op_errno::not_supported,
-      .op_errstr = fmt::format(
-          "glusterd runs an earlier release, which does not know root-squash. Restart glusterd, "
-          "remove the unused grant with 'gluster volume revoke {} {} key {}', and try again",
-          text(exchange.request.args, "volname"), text(grant, "name"), text(grant, "key"))};
-  Output output = show_access_change(
-      {exchange.request, refusal, exchange.xml, exchange.is_for_terminal, exchange.json},
-      "volume authorize");
-  output.exit_code = 1;
-  return output;
-}
-
 Output show_authorize(const Exchange& exchange) {
   if (exchange.failed()) return show_access_change(exchange, "volume authorize");
   const std::string& credential = text(exchange.reply.data, "credential");
   Element body("volAuthorize");
   const Json& grant = object(exchange.reply.data, "grant");
-  if (squashes_root(exchange.request.args) && !squashes_root(grant))
-    return refuse_unsquashed(exchange);
   describe_grant(body, grant);
   body.add("credential", credential);
   Output output = with_access_notes(
@@ -196,7 +171,7 @@ Output show_grants(const Exchange& exchange) {
                        units::local_time_text(number(grant, "created_s")),
                        expires_s == 0 ? "never" : units::local_time_text(expires_s),
                        flag(grant, "has_expired") ? " (expired)" : "",
-                       squashes_root(grant) ? " (root-squash)" : "");
+                       flag(grant, "squashes_root") ? " (root-squash)" : "");
   }
   return exchange.xml ? document(exchange.reply, std::move(body)) : success(out);
 }

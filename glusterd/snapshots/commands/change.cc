@@ -9,7 +9,6 @@
 #include "glusterd/snapshots/commands/selection.h"
 #include "glusterd/snapshots/snapshots.h"
 #include "glusterd/state/json_text.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/state/snapshot_options.h"
 
@@ -281,7 +280,7 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   TRY(command.name, fields.text("name"));
   TRY(const Snapshot snapshot,
       own_snapshot(services, command.name, no_such_snapshot(command.name)));
-  command.refills_bricks = pool_version(services.cluster.state()) >= snapshot_redundancy_version;
+  command.refills_bricks = true;
   TRY(const ClusterState next, services.cluster.preview(command));
   const Volume& volume = next.find(snapshot.origin.name)->volume;
   const std::vector<SnapshotBrickStatus> status =
@@ -294,7 +293,6 @@ Outcome<Json> restore_snapshot(Services& services, const Fields& fields) {
   TRY_VOID(check_may_give_up(services.bricks, snapshot.origin, is_refilled, Occasion::restore,
                              &snapshot));
   // While a node is too old to refill a brick, the commit fails and names that node.
-  if (!refilled.empty()) command.refills_bricks = true;
   TRY_VOID(services.cluster.commit(command));
   Json reply = {{"name", snapshot.name},
                 {"uuid", snapshot.id.text()},

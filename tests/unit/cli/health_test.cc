@@ -32,10 +32,9 @@ TEST(HealthCommand, PrintsOneScreenWithoutControlCharacters) {
 TEST(HealthCommand, CountsTheOnlineNodesOfEachRelease) {
   Json mixed = Json::parse(R"({"verdict": "degraded", "has_majority": true, "size_bytes": 0,
     "free_bytes": 0, "nodes": [], "volumes": [], "problems": []})");
-  for (const auto& [state, version] : {std::pair{"online", "0.2.0"},
-                                       {"online", "0.1.0"},
-                                       {"online", "0.1.0"},
-                                       {"online", ""},
+  for (const auto& [state, version] : {std::pair{"online", "0.6.0"},
+                                       {"online", "0.5.0"},
+                                       {"online", "0.5.0"},
                                        {"unreachable", ""}})
     mixed["nodes"].push_back({{"name", "n"},
                               {"state", state},
@@ -46,9 +45,7 @@ TEST(HealthCommand, CountsTheOnlineNodesOfEachRelease) {
                               {"size_bytes", 0},
                               {"free_bytes", 0}});
   const std::string screen = run({"health"}, {success(mixed)}).out;
-  EXPECT_TRUE(
-      screen.contains("\nVersion:   0.1.0 on 2 nodes, 0.2.0 on 1 node, unknown on 1 node\n"))
-      << screen;
+  EXPECT_TRUE(screen.contains("\nVersion:   0.5.0 on 2 nodes, 0.6.0 on 1 node\n")) << screen;
 }
 
 TEST(HealthCommand, GroupsProblemsByCode) {
@@ -79,8 +76,8 @@ TEST(HealthCommand, MarksTheLowerBoundsOfAHealAndNeverPromisesZeroBytes) {
   Json report = Json::parse(R"({"verdict": "degraded", "has_majority": true, "size_bytes": 0,
     "free_bytes": 0, "nodes": [], "problems": [], "volumes": [{"name": "v", "state": "degraded",
     "type": "Replicate", "bricks": 2, "bricks_online": 2, "redundancy_left": 1, "size_bytes": 0,
-    "free_bytes": 0, "heal_files": 33, "split_brain_files": 0, "heal_progress":
-    {"bytes": 2048, "bytes_per_s": 1024, "at_risk": 4, "seconds_left": 6}}]})");
+    "free_bytes": 0, "heal_files": 33, "split_brain_files": 0, "walks": [], "heal_progress":
+    {"bytes": 2048, "bytes_per_s": 1024, "at_risk": 4, "seconds_left": 6, "is_lower_bound": false}}]})");
   const auto shows = [&](const char* line) {
     return run({"health"}, {success(report)}).out.contains(line);
   };

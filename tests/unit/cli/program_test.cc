@@ -43,20 +43,12 @@ void expect_help_index(const std::string& file) {
   expect_help_syntax(file, {" system:: help           "});
 }
 
-TEST(Authorize, WithholdsTheCredentialIfGlusterdHasIgnoredRootSquash) {
-  Json grant = {{"name", "web"},  {"key", "12"},    {"is_read_only", false},
-                {"created_s", 5}, {"expires_s", 0}, {"has_expired", false}};
-  const auto authorize = [&] {
-    return run({"volume", "authorize", "v", "web", "root-squash", "--json"},
-               {success({{"credential", "secret"}, {"grant", grant}})});
-  };
-  const Ran refused = authorize();
-  EXPECT_EQ(refused.exit_code, 1);
-  EXPECT_FALSE(refused.printed().contains("secret"));
-  EXPECT_TRUE(refused.printed().contains("gluster volume revoke v web key 12"));
-
-  grant["squashes_root"] = true;
-  const Ran granted = authorize();
+TEST(Authorize, AsksForRootSquashAndShowsIt) {
+  const Json grant = {{"name", "web"},        {"key", "12"},    {"is_read_only", false},
+                      {"created_s", 5},       {"expires_s", 0}, {"has_expired", false},
+                      {"squashes_root", true}};
+  const Ran granted = run({"volume", "authorize", "v", "web", "root-squash", "--json"},
+                          {success({{"credential", "secret"}, {"grant", grant}})});
   EXPECT_EQ(granted.requests.at(0).args["squashes_root"], true);
   EXPECT_EQ(Json::parse(granted.out)["volAuthorize"]["rootSquash"], true);
 }

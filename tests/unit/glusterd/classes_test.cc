@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include "fixtures.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 #include "glusterd/store/store.h"
 #include "protocol/classes/policy.h"
@@ -123,7 +122,6 @@ TEST_F(Classes, TheUserFormOfXattrsIsStoredSoThatEarlierReleasesRefuseIt) {
   ASSERT_TRUE(loaded) << describe(loaded.error());
   EXPECT_EQ(loaded->volumes.at("v").volume, record.volume);
   EXPECT_EQ(decode_volume(encode(record.volume)).value_or(Volume{}), record.volume);
-  EXPECT_EQ(required_pool_version(CreateVolume{.volume = record.volume}), 7U);
 }
 
 TEST_F(Classes, TheLastGeometryBecomesThatOfTheVolume) {
@@ -152,12 +150,6 @@ TEST_F(Classes, NewAndReplacedBricksGetTheClassOfTheirSet) {
   must(state_, ReplaceBrick{"v", "solo:/cold0", brick("/new"), {"solo"}});
   EXPECT_EQ(class_names(volume()), (std::vector<std::string>{"hdd", "cold"}));
   EXPECT_EQ(geometry_of(volume(), *find_brick(volume(), "solo:/new")), dispersed);
-}
-
-TEST_F(Classes, NeedTheNewestPoolVersion) {
-  EXPECT_EQ(required_pool_version(class_bricks("cold", 3, dispersed)), 4u);
-  EXPECT_EQ(required_pool_version(ChangeClasses{}), 4u);
-  EXPECT_EQ(required_pool_version(AddBricks{}), 1u);
 }
 
 TEST(ClassPolicy, TheFirstRuleWhoseConditionsAllHoldApplies) {

@@ -138,32 +138,27 @@ TEST(StateText, KeepsAllOfAVolume) {
   EXPECT_EQ(encode(volume), encode(command.volume));
 }
 
-TEST(PoolVersion, RefusesWhatAnOlderMemberCannotApply) {
+TEST(PoolVersion, APoolAcceptsCommandsOnlyIfEveryNodeRunsAtLeastThePreviousRelease) {
   raft::Members members;
-  members.list = {{.id = other, .role = raft::Role::voter, .about = R"({"hostnames":["old"]})"}};
+  members.list = {{.id = other, .role = raft::Role::voter, .about = ""}};
   ClusterState state = two_volumes();
-  state.peers = peers_of(members, me);
-  const SetOptions enable{"dist", {{"user.a", "1"}, {"nufa", "on"}}};
-  const Outcome<Void> refused = check_pool_version(state, enable);
-  ASSERT_FALSE(refused);
-  EXPECT_TRUE(refused.error().text.ends_with("on: old")) << refused.error().text;
-  EXPECT_TRUE(check_pool_version(state, SetOptions{"dist", {{"cluster.nufa", "off"}}}));
-  EXPECT_TRUE(check_pool_version(state, StartVolume{"dist"}));
-
-  members.list[0].about = encode(Contact{.hostnames = {"old"}, .version = pool_version_max});
-  state.peers = peers_of(members, me);
-  EXPECT_TRUE(check_pool_version(state, enable));
+  for (const Command& command :
+       std::vector<Command>{StartVolume{"dist"}, SetOptions{"dist", {{"nufa", "on"}}},
+                            ResetOptions{"dist", "s3.tls-key"}, RemoveGrant{}}) {
+    members.list[0].about = encode(Contact{.hostnames = {"old"}, .version = pool_version_min - 1});
+    state.peers = peers_of(members, me);
+    const Outcome<Void> refused = check_pool_version(state, command);
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().text.contains("on old runs Ashlar 0.4.0 or earlier; upgrade it"));
+    members.list[0].about = encode(Contact{.hostnames = {"old"}, .version = pool_version_min});
+    state.peers = peers_of(members, me);
+    EXPECT_TRUE(check_pool_version(state, command));
+  }
 }
 
-TEST(PoolVersion, OnlyNamesThatAreNotUtf8NeedVersion3) {
-  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xc3\xbcller"}}}), 1u);
-  EXPECT_EQ(required_pool_version(SetOptions{"dist", {{"user.owner", "M\xfcller"}}}), 3u);
-  EXPECT_EQ(required_pool_version(SwitchQuota{}), 2u);
-}
-
-TEST(PoolVersion, OnlyAGrantThatSquashesRootNeedsVersion7) {
-  EXPECT_EQ(required_pool_version(AddGrant{"dist", {.name = "web"}}), 6u);
-  EXPECT_EQ(required_pool_version(AddGrant{"dist", {.name = "web", .squashes_root = true}}), 7u);
+TEST(RaftCodec, TellsALeaderOfThePreviousReleaseToSendPieces) {
+  const raft::Message reply{.kind = raft::Message::Kind::appended};
+  EXPECT_TRUE(raft::encode(reply).contains(R"("takes_pieces":true)"));
 }
 
 // A node that accepted more would apply a logged command that its older peers have refused.

@@ -43,7 +43,6 @@ Nanos SimNode::now() { return pool_.now_; }
 std::uint64_t SimNode::random() { return pool_.random_(); }
 
 void SimNode::send(Message message) {
-  if (is_earlier_release) message.takes_pieces = false;
   ++pool_.sent[message.kind];
   if (is_dead_ || pool_.chance(pool_.faults.loss)) return;
   const std::uint64_t spread = static_cast<std::uint64_t>(pool_.faults.delay_max.count());

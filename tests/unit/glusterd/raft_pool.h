@@ -47,7 +47,6 @@ class SimNode final : public Environment {
 
   static constexpr std::size_t piece_bytes = 200;
   std::string disk;
-  bool is_earlier_release = false;
 
  private:
   bool step();

@@ -287,28 +287,24 @@ TEST(RaftPool, ANewLeaderTakesOverWithinSeconds) {
   EXPECT_TRUE(pool.run_until([&] { return second->has_applied("after"); }, seconds(1)));
 }
 
-TEST(RaftPool, SendsASnapshotInPiecesUnlessTheNodeIsOfAnEarlierRelease) {
-  for (const bool is_earlier_release : {false, true}) {
-    SimPool pool(3, 3);
-    pool.run_for(seconds(5));
-    SimNode& away = pool.nodes[0]->raft().is_leader() ? *pool.nodes[1] : *pool.nodes[0];
-    away.crash();
-    const std::string padding(SimNode::piece_bytes, 'x');
-    for (int i = 0; i < 100; ++i) {
-      ASSERT_TRUE(pool.propose(padding + std::to_string(i)));
-      pool.run_for(std::chrono::milliseconds(20));
-    }
-    away.is_earlier_release = is_earlier_release;
-    pool.faults = {.loss = 0.02, .twice = 0.3};
-    pool.sent.clear();
-    away.start();
-    ASSERT_TRUE(pool.run_until([&] { return away.has_applied(padding + "99"); }, seconds(120)));
-    for (int i = 0; i < 100; ++i) EXPECT_TRUE(away.has_applied(padding + std::to_string(i)));
-    EXPECT_EQ(pool.sent[Kind::snapshot] > 0, is_earlier_release);
-    EXPECT_EQ(pool.sent[Kind::piece] > 50, !is_earlier_release);
-    EXPECT_LT(pool.sent[Kind::piece], 200);
-    EXPECT_TRUE(pool.complaints.empty());
+TEST(RaftPool, SendsASnapshotInPieces) {
+  SimPool pool(3, 3);
+  pool.run_for(seconds(5));
+  SimNode& away = pool.nodes[0]->raft().is_leader() ? *pool.nodes[1] : *pool.nodes[0];
+  away.crash();
+  const std::string padding(SimNode::piece_bytes, 'x');
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(pool.propose(padding + std::to_string(i)));
+    pool.run_for(std::chrono::milliseconds(20));
   }
+  pool.faults = {.loss = 0.02, .twice = 0.3};
+  pool.sent.clear();
+  away.start();
+  ASSERT_TRUE(pool.run_until([&] { return away.has_applied(padding + "99"); }, seconds(120)));
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(away.has_applied(padding + std::to_string(i)));
+  EXPECT_GT(pool.sent[Kind::piece], 50);
+  EXPECT_LT(pool.sent[Kind::piece], 200);
+  EXPECT_TRUE(pool.complaints.empty());
 }
 
 TEST(RaftPool, ANodeThatWasAwayCatchesUp) {

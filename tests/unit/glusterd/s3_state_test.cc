@@ -2,7 +2,6 @@
 #include <string>
 
 #include "fixtures.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 
 namespace ashlar::glusterd {
@@ -56,32 +55,11 @@ TEST_F(S3State, AKeyThatTheGatewayCannotParseIsRefused) {
   EXPECT_TRUE(state_.settings.s3_gateways.empty());
 }
 
-TEST_F(S3State, AKeyThatEarlierReleasesCannotParseNeedsPoolVersion7) {
-  AddS3Key command = add_key("anna");
-  EXPECT_EQ(required_pool_version(command), 4U);
-  command.key.secret = "a,b";
-  EXPECT_EQ(required_pool_version(command), 7U);
-}
-
 TEST_F(S3State, ANewVolumeDropsTheKeysThatACrashLeftOfADeletedOne) {
   must(state_, add_key("anna"));
   state_.volumes.erase("v");
   EXPECT_TRUE(state_.apply(create("v", "/a")).value().settings);
   EXPECT_TRUE(state_.settings.s3_gateways.empty());
-}
-
-TEST_F(S3State, APeerOfPoolVersion3BlocksOnlyTheCommandsAndOptionsOfS3) {
-  state_.peers.push_back({.uuid = Gfid::reserved(5), .hostnames = {"old"}, .pool_version = 3});
-  for (const Command& command :
-       std::vector<Command>{SwitchS3{"v", true}, add_key("\xff"), RemoveS3Key{"v", "anna"},
-                            SetOptions{"v", {{"user.a", "\xff"}, {"s3.domain", "example.org"}}},
-                            ResetOptions{"v", "s3.tls-key"}}) {
-    const Outcome<Void> checked = check_pool_version(state_, command);
-    ASSERT_FALSE(checked);
-    EXPECT_TRUE(checked.error().text.ends_with("restart glusterd on: old"));
-  }
-  EXPECT_TRUE(check_pool_version(state_, SetOptions{"v", {{"cluster.brick-restart", "off"}}}));
-  EXPECT_TRUE(check_pool_version(state_, ResetOptions{"v", ""}));
 }
 
 }  // namespace

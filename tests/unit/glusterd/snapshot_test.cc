@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/size/state_size.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "glusterd/state/snapshot_options.h"
@@ -98,12 +97,10 @@ TEST(Snapshots, MayLackOnlyBricksThatTheirSetCanDoWithout) {
   ClusterState state = with_snapshot_s1();
   must(state, StartVolume{.volume = "dist"});
   BeginSnapshot begun = begin_at(2);
-  EXPECT_EQ(required_pool_version(begun), 2U);
   begun.snapshot.missing_bricks = {"solo:/bricks/rep3/b1", "solo:/bricks/rep3/b2"};
   EXPECT_TRUE(refusal(state, begun).contains("rep3/b1 is not running"));
   begun.snapshot.missing_bricks = {"solo:/bricks/rep3/b1"};
   EXPECT_EQ(refusal(state, begun), "");
-  EXPECT_EQ(required_pool_version(begun), 3U);
   begun.snapshot.origin.name = "dist";
   begun.snapshot.missing_bricks = {"solo:/bricks/dist/b2"};
   EXPECT_TRUE(refusal(state, begun).contains("dist/b2 is not running"));
@@ -133,11 +130,6 @@ TEST(Snapshots, WithoutRecordedOptionsUseThoseOfTheVolume) {
   const Snapshot& old = *state.snapshot_catalog.find("s1");
   EXPECT_EQ(snapshot_volume(state, old).options.at("features.scrub"), "pause");
   EXPECT_EQ(clone_settings(state, old).options.at("features.bitrot"), "on");
-
-  state.peers.push_back({.uuid = numbered_id(5), .pool_version = 2});
-  const CloneSettings mixed = clone_settings(state, old);
-  EXPECT_TRUE(mixed.options.empty());
-  EXPECT_EQ(std::ranges::count(mixed.dropped, "features.bitrot"), 1);
 }
 
 TEST(Snapshots, RestoreAndCloneSurviveARestartOrDoNotHappen) {
@@ -265,40 +257,17 @@ TEST(LargeCatalog, ASnapshotWritesNoMoreThanAnEarlierOneAndSurvivesACrashAtEachS
   EXPECT_EQ(list_directory(directory.path() + "/pool/snapshots")->size(), 31U);
 }
 
-TEST(LargeCatalog, HasEachListOnceUnlessANodeIsOlder) {
+TEST(LargeCatalog, HasEachListOnce) {
   ClusterState state = with_quota_limits(100);
   add_snapshots(state, 1, 10);
   must(state, SetQuotaLimits{"rep3", 1, {{.account = "user:7", .hard = 1}}});
   add_snapshots(state, 11, 20);
   EXPECT_EQ(state.snapshot_catalog.find("s10")->quota_limits->size(), 100U);
   const std::string shared = encode(state);
-  state.peers.push_back({.uuid = numbered_id(5), .hostnames = {"old"}, .pool_version = 4});
-  const std::string plain = encode(state);
-  EXPECT_LT(shared.size(), plain.size() / 3);
-  EXPECT_TRUE(plain.contains(encode(state.snapshot_catalog)));
-  for (const std::string& text : {shared, plain}) {
-    ClusterState decoded;
-    ASSERT_TRUE(decode(text, decoded));
-    EXPECT_EQ(decoded.snapshot_catalog, state.snapshot_catalog);
-  }
-  const std::size_t sent_bytes = json_bytes::encode(json_bytes::encode(plain)).size();
-  EXPECT_GT(estimate_sent_bytes(state), sent_bytes);
-  EXPECT_LT(estimate_sent_bytes(state), sent_bytes * 12 / 10);
-}
-
-TEST(LargeCatalog, DoesNotOutgrowAnOlderNode) {
-  ClusterState state = with_quota_limits(1000);
-  add_snapshots(state, 1, 70);
-  state.peers.push_back({.uuid = numbered_id(5), .hostnames = {"old"}, .pool_version = 4});
-  EXPECT_TRUE(check_state_size(state, begin_with_limits(71)));
-  add_snapshots(state, 71, 90);
-  const Outcome<Void> refused = check_state_size(state, begin_with_limits(91));
-  ASSERT_FALSE(refused);
-  EXPECT_TRUE(refused.error().text.ends_with("restart glusterd on: old"));
-  EXPECT_TRUE(
-      check_state_size(state, SetQuotaLimits{"rep3", 1, {{.account = numbered_id(1).text()}}}));
-  state.peers.back().pool_version = 5;
-  EXPECT_TRUE(check_state_size(state, begin_with_limits(91)));
+  EXPECT_LT(shared.size(), encode(state.snapshot_catalog).size() / 3);
+  ClusterState decoded;
+  ASSERT_TRUE(decode(shared, decoded));
+  EXPECT_EQ(decoded.snapshot_catalog, state.snapshot_catalog);
 }
 
 TEST(QuotaFile, HasTheTextOfTheCommand) {

@@ -6,7 +6,6 @@
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/snapshots/snapshots.h"
 #include "glusterd/spares/safety.h"
-#include "glusterd/state/pool_version.h"
 #include "glusterd/state/state_text.h"
 #include "operations_fixture.h"
 
@@ -88,75 +87,6 @@ TEST_F(SpareState, SparesNeedAMajorityOfAtLeastThreeReplicas) {
   EXPECT_TRUE(check_may_use_spares(volume));
   volume.replica = 2;
   EXPECT_FALSE(check_may_use_spares(volume));
-}
-
-TEST_F(SpareState, OlderNodesGetNoneOfTheseCommands) {
-  EXPECT_EQ(required_pool_version(use("/c", "/spare1")), 2u);
-  EXPECT_EQ(required_pool_version(SetOptions{"v", {{"cluster.spare-after", "60"}}}), 2u);
-}
-
-TEST(PoolVersion, OlderNodesDoNotGetTheOptionForRestarts) {
-  EXPECT_EQ(required_pool_version(SetOptions{"v", {{"cluster.brick-restart", "always"}}}), 3u);
-  EXPECT_EQ(required_pool_version(ResetOptions{"v", "cluster.brick-restart"}), 3u);
-}
-
-class MixedPool : public Operations {
- protected:
-  void set_peer_version(std::uint32_t version) {
-    const_cast<ClusterState&>(parts_->cluster.state()).peers = {
-        {.uuid = Gfid::reserved(5), .hostnames = {"old"}, .pool_version = version}};
-  }
-  Volume create_volume() {
-    Json args = create_args("v", {brick("a"), brick("b"), brick("c")});
-    args["replica_count"] = 3;
-    data(op::volume_create, args);
-    return parts_->cluster.state().find("v")->volume;
-  }
-};
-
-TEST_F(MixedPool, NoSpareReplacesABrickWhileANodeCannotReadItsHealState) {
-  with_daemon([&] {
-    const Volume volume = create_volume();
-    const auto obstacle = [&] {
-      const Outcome<Brick> spare = plan_replacement(*parts_, volume, volume.bricks[2]);
-      return spare ? "" : spare.error().text;
-    };
-    set_peer_version(heal_survey_version - 1);
-    EXPECT_TRUE(obstacle().contains("restart glusterd on: old. Until then, use")) << obstacle();
-    set_peer_version(heal_survey_version);
-    EXPECT_TRUE(obstacle().contains("is not online either")) << obstacle();
-  });
-}
-
-TEST_F(MixedPool, ASnapshotNeedsAllBricksWhileANodeCannotReadItsHealState) {
-  with_daemon([&] {
-    Snapshot capture;
-    capture.origin = create_volume();
-    SnapshotNodes& nodes = parts_->feature<Snapshots>().nodes;
-    set_peer_version(heal_survey_version - 1);
-    EXPECT_TRUE(nodes.check_complete(capture));
-    capture.missing_bricks = {brick("c")};
-    const Outcome<Void> refused = nodes.check_complete(capture);
-    ASSERT_FALSE(refused);
-    EXPECT_TRUE(refused.error().text.starts_with("the snapshot cannot do without " + brick("c")));
-    EXPECT_TRUE(refused.error().text.ends_with("restart glusterd on: old")) << refused.error().text;
-    set_peer_version(heal_survey_version);
-    EXPECT_TRUE(nodes.check_complete(capture));
-  });
-}
-
-TEST_F(MixedPool, AnEarlierGlusterdThatAsksForAComparisonOfBricksIsToldToUpgrade) {
-  with_daemon([&] {
-    create_volume();
-    const std::string of_spare = error(op::volume_spare_node, {{"volname", "v"},
-                                                               {"question", "lost-brick"},
-                                                               {"leaf", "v-client-2"},
-                                                               {"inspects_files", true}});
-    EXPECT_TRUE(of_spare.contains("restart glusterd on all nodes")) << of_spare;
-    const std::string of_snapshot =
-        error(op::snapshot_node, {{"action", "inspect"}, {"id", Gfid::reserved(6).text()}});
-    EXPECT_TRUE(of_snapshot.contains("restart glusterd on all nodes")) << of_snapshot;
-  });
 }
 
 using RemoteClaim = Operations;

@@ -95,11 +95,6 @@ TEST(StopVerdict, WhatWasNotExaminedIsAnObstacle) {
   PoolToStop pool(VolumeType::replicate, 3);
   pool.facts.is_survey_cut_short = true;
   EXPECT_EQ(pool.obstacles(), "heal-pending");
-  pool.facts.is_survey_cut_short = false;
-  pool.facts.survey.copies[1].state = CopyState::unknown;
-  EXPECT_EQ(pool.obstacles(), "");
-  pool.facts.has_heal_info_entries = true;
-  EXPECT_EQ(pool.obstacles(), "heal-pending");
 }
 
 TEST(StopVerdict, TheOtherNodesMustReachEachOther) {

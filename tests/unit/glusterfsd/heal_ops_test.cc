@@ -95,20 +95,17 @@ class HealOps : public testing::Test {
   std::unique_ptr<Graph> graph_;
 };
 
-TEST_F(HealOps, ABrickIsLostOnlyIfItIsUnreachableAndNoComparisonIsAskedFor) {
+TEST_F(HealOps, ABrickIsLostOnlyIfItIsUnreachable) {
   with_graph("cluster/replicate", [&] {
     script_brick("v-client-0", {});
     fake("v-client-1").on<Lookup>([](Call&, Lookup&) -> Result<Lookup::Reply> {
       return fail(Errno::notconn, "leaf");
     });
-    const auto ask = [&](const char* leaf, bool inspects_files) {
-      return check_lost_brick(*graph_, {{"leaf", leaf}, {"inspects_files", inspects_files}});
+    const auto is_lost = [&](const char* leaf) {
+      return check_lost_brick(*graph_, {{"leaf", leaf}}).value().at("is_replaceable");
     };
-    EXPECT_EQ(ask("v-client-0", false).value().at("is_replaceable"), false);
-    EXPECT_EQ(ask("v-client-1", false).value().at("is_replaceable"), true);
-    const Result<Json> refused = ask("v-client-1", true);
-    ASSERT_FALSE(refused);
-    EXPECT_EQ(refused.error().code, Errno::opnotsupp);
+    EXPECT_EQ(is_lost("v-client-0"), false);
+    EXPECT_EQ(is_lost("v-client-1"), true);
   });
 }
 

@@ -210,8 +210,10 @@ TEST(GeneratedVolfile, OfASnapshotKeepsTheOriginsLeafNamesAndIsReadOnly) {
     const std::string file = entry.path().filename();
     std::optional<Volfile> generated = generate(volume, file);
     ASSERT_TRUE(generated) << file;
-    std::erase_if(generated->volumes.back().options,
-                  [](const auto& option) { return option.key == "ashlar.place"; });
+    for (VolumeBlock& block : generated->volumes)
+      std::erase_if(block.options, [](const auto& option) {
+        return option.key == "ashlar.place" || option.key == "ashlar.brick-id";
+      });
     // GlusterFS's index watches for the snapshot's name, which no pending xattr contains.
     std::string expected = recorded::volfile_text(entry.path());
     const std::string watched = "trusted.afr." + name;

@@ -123,11 +123,7 @@ Errno check_open(const Call& call, const Permissions& file, std::int32_t flags) 
   const std::int32_t access = flags & O_ACCMODE;
   if (access != O_WRONLY) rights |= (flags & open_to_execute) ? execute : read;
   if (access != O_RDONLY || (flags & O_TRUNC) != 0) rights |= write;
-  // A client of an earlier release that has lost the reply to a create opens the new file with this
-  // pid, whatever its mode. For an application on a no-root-squash mount, the kernel has checked
-  // the owner's rights, which an ACL cannot restrict further.
-  const bool may_be_creator = call.pid == pids::no_root_squash && call.uid == file.uid;
-  if (!may_be_creator && !has_rights(call, file, rights)) return Errno::acces;
+  if (!has_rights(call, file, rights)) return Errno::acces;
   return (flags & O_NOATIME) == 0 || acts_as_owner(call, file) ? Errno::ok : Errno::perm;
 }
 

@@ -10,6 +10,7 @@
 #include "core/files.h"
 #include "core/units.h"
 #include "core/xlator.h"
+#include "protocol/previous_release.h"
 #include "protocol/s3/status.h"
 #include "xlators/protocol/s3/lifecycle/scheduler.h"
 #include "xlators/protocol/s3/server.h"
@@ -22,8 +23,7 @@ class Gateway final : public Xlator {
   struct Options {
     std::string volume_name, address, domain, tls_certificate, tls_key, public_buckets, access_keys;
     std::uint16_t port = default_port;
-    bool worm = false, worm_file_level = false, encrypted = false, older_nodes = false,
-         striped = false;
+    bool worm = false, worm_file_level = false, encrypted = false, striped = false;
     std::int64_t lifecycle_day_s = 0;
     std::string brick_hosts;
     std::string transport_type = "tcp";
@@ -45,8 +45,6 @@ class Gateway final : public Xlator {
             "The volume has features.worm-file-level, so versioning cannot be enabled"),
         key("encrypted", &Options::encrypted, "The volume has storage.require-encryption"),
         key("striped", &Options::striped, "The volume is striped, so it has no object lock"),
-        key("older-nodes", &Options::older_nodes,
-            "Some nodes would ignore the settings of buckets, so none can be stored"),
         key("lifecycle-day", &Options::lifecycle_day_s,
             "For tests: the seconds that lifecycle rules take for a day; 0: real days")
             .range(0, 86400),
@@ -114,7 +112,7 @@ class Gateway final : public Xlator {
     GatewayStatus status = server_.status();
     lifecycle_.add_to(status);
     Ipc::Reply reply{.xdata = status.encode()};
-    reply.xdata.set_int(DictKey(bucket_settings::status_key), 1);
+    reply.xdata.set_int(previous_release::obeys_bucket_settings, 1);
     return reply;
   }
 
@@ -140,7 +138,6 @@ class Gateway final : public Xlator {
     settings.has_file_level_worm = options.worm_file_level;
     settings.is_encrypted = options.encrypted;
     settings.is_striped = options.striped;
-    settings.has_older_nodes = options.older_nodes;
     TRY(settings.keys, parse_access_keys(options.access_keys));
     for (const std::string_view bucket : list_items(options.public_buckets))
       settings.public_buckets.emplace_back(bucket);

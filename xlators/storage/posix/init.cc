@@ -89,7 +89,6 @@ Result<Void> Posix::init() {
   });
   if (!brick) return raise(brick.error().code, std::move(brick.error().detail));
   brick_ = *std::move(brick);
-  if (!options.undo_slots) brick_->undo_logs().disable_slots();
   brick_->salvage().set_period(options.salvage_time.count);
   if (const Result<Void> loaded = load_losses(); !loaded)
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/lost-writes: {}",

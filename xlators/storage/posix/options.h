@@ -12,7 +12,6 @@ struct Options {
   std::string volume_id;
   std::string xattr_form = "any";
   std::string glusterd_uuid;
-  bool undo_slots = true;
   std::string hostname;
   bool o_direct = false;
   bool mandate_attribute = true;
@@ -54,8 +53,6 @@ struct Options {
       key("xattr-form", &Options::xattr_form, "The form that the brick's xattrs must have")
           .one_of("any|trusted|user"),
       key("glusterd-uuid", &Options::glusterd_uuid, "UUID of this node's glusterd"),
-      key("undo-slots", &Options::undo_slots,
-          "Make undo logs durable in a way that releases before 0.4.0 do not read"),
       key("hostname", &Options::hostname, "Host name in pathinfo; the system's own by default"),
       key("o-direct", &Options::o_direct, "Open files with O_DIRECT"),
       key("mandate-attribute", &Options::mandate_attribute,

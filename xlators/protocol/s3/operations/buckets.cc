@@ -47,8 +47,6 @@ Result<bool> asks_for_object_lock(const Exchange& exchange) {
     return refuse(codes::invalid_argument,
                   "x-amz-bucket-object-lock-enabled must be true or false.");
   const Settings& settings = *exchange.settings;
-  if (settings.has_older_nodes)
-    return unsupported("object lock until all nodes of the pool are upgraded");
   if (settings.is_striped) return unsupported("object lock on a striped volume");
   if (settings.is_worm || settings.has_file_level_worm)
     return unsupported("object lock on a volume with features.worm or features.worm-file-level");

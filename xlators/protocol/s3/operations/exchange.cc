@@ -56,13 +56,6 @@ Result<Bucket> Exchange::readable_bucket(std::initializer_list<KeyName> xattrs) 
   return found;
 }
 
-Result<Void> Exchange::configure(const Bucket& bucket,
-                                 const std::function<Result<Void>(BucketSettings&)>& change) const {
-  if (settings->has_older_nodes)
-    return unsupported("this setting until all nodes of the pool are upgraded");
-  return change_settings(bucket, change);
-}
-
 Result<std::unique_ptr<RequestBody>> Exchange::open_upload() {
   if (!head.content_length && !head.is_chunked)
     return refuse(codes::missing_content_length, "An upload needs a Content-Length header.");

@@ -25,8 +25,6 @@ struct Settings {
   /// The volume has storage.require-encryption.
   bool is_encrypted = false;
   bool is_striped = false;
-  /// Some nodes run a release whose gateways would ignore the settings of buckets.
-  bool has_older_nodes = false;
 
   bool is_public(const std::string& bucket) const {
     return std::ranges::count(public_buckets, bucket) != 0;
@@ -91,11 +89,6 @@ struct Exchange {
   Result<Bucket> bucket(std::initializer_list<KeyName> xattrs = {}) const;
   /// As bucket(), for a caller who must be allowed to list it.
   Result<Bucket> readable_bucket(std::initializer_list<KeyName> xattrs = {}) const;
-
-  /// As change_settings() for the request's bucket. Suspends.
-  /// errors  NotImplemented: the pool has older nodes
-  Result<Void> configure(const Bucket& bucket,
-                         const std::function<Result<Void>(BucketSettings&)>& change) const;
 
   /// Returns the body of a PutObject or an UploadPart, unread.
   /// errors  MissingContentLength · EntityTooLarge · as RequestBody::open

@@ -34,7 +34,7 @@ Result<Void> put_bucket_lifecycle(Exchange& exchange) {
     return refuse(codes::invalid_argument, fmt::format("{} must be {} or varies_by_storage_class.",
                                                        transition_minimum_header, usual_minimum));
   TRY(const Lifecycle lifecycle, Lifecycle::parse(exchange.document));
-  TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {
+  TRY_VOID(change_settings(bucket, [&](BucketSettings& settings) {
     if (!settings.lifecycle || settings.lifecycle->rules.empty())
       settings.lifecycle_since_s = exchange.now_s();
     settings.lifecycle = lifecycle;
@@ -50,7 +50,7 @@ Result<Void> delete_bucket_lifecycle(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY_VOID(bucket.check_owner());
   if (bucket.settings().lifecycle)
-    TRY_VOID(exchange.configure(bucket, [](BucketSettings& settings) {
+    TRY_VOID(change_settings(bucket, [](BucketSettings& settings) {
       settings.lifecycle.reset();
       return Void{};
     }));

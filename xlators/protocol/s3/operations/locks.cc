@@ -62,7 +62,7 @@ Result<Void> put_lock_configuration(Exchange& exchange) {
     return refuse(codes::invalid_bucket_state,
                   "Only CreateBucket can enable object lock. Create another bucket with it, and "
                   "copy the objects.");
-  TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {
+  TRY_VOID(change_settings(bucket, [&](BucketSettings& settings) {
     settings.default_retention = retention;
     return Void{};
   }));

@@ -54,7 +54,7 @@ Result<Void> put_bucket_policy(Exchange& exchange) {
   TRY_VOID(bucket.check_owner());
   TRY(const BucketPolicy policy, BucketPolicy::parse(exchange.document, bucket.name()));
   TRY_VOID(check_key_names(exchange.shared, policy));
-  TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {
+  TRY_VOID(change_settings(bucket, [&](BucketSettings& settings) {
     settings.policy = policy;
     settings.policy->bucket_name = bucket.name();
     return Void{};
@@ -66,7 +66,7 @@ Result<Void> delete_bucket_policy(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY_VOID(bucket.check_owner());
   if (bucket.settings().policy) {
-    TRY_VOID(exchange.configure(bucket, [](BucketSettings& settings) {
+    TRY_VOID(change_settings(bucket, [](BucketSettings& settings) {
       settings.policy.reset();
       return Void{};
     }));

@@ -42,7 +42,7 @@ Result<Void> put_bucket_versioning(Exchange& exchange) {
                   "The bucket has object lock, so its versioning cannot be suspended.");
   if (exchange.settings->is_worm || exchange.settings->has_file_level_worm)
     return unsupported("versioning on a volume with features.worm or features.worm-file-level");
-  TRY_VOID(exchange.configure(bucket, [&](BucketSettings& settings) {
+  TRY_VOID(change_settings(bucket, [&](BucketSettings& settings) {
     settings.versioning = *versioning;
     return Void{};
   }));

@@ -275,8 +275,7 @@ Result<Void> UndoLogs::sync_log(int log, Index& index) {
 
 /// Returns false if the log itself has to be synced.
 bool UndoLogs::copy_to_slot(const Gfid& gfid, int log, std::uint64_t bytes, Index& index) {
-  if (!uses_slots_ || !brick_->has_ordered_journal() || bytes > UndoSlots::log_bytes_max)
-    return false;
+  if (!brick_->has_ordered_journal() || bytes > UndoSlots::log_bytes_max) return false;
   std::vector<std::byte> content(bytes);
   if (!get_all(log, content, 0).value_or(false)) return false;
   index.is_reusable = false;

@@ -31,8 +31,6 @@ class UndoLogs {
   /// Finds the logs that the last process left. `brick` must outlive this object.
   /// errors  those of reading their directory, and of restoring them from their slots
   Errno open(const Brick& brick);
-  /// Makes each new log durable by a sync of its own. Call this before the first write.
-  void disable_slots() { uses_slots_ = false; }
   /// The files that have a log, even an obsolete or empty one. These two do not block.
   std::vector<Gfid> files();
   bool has_log(const Gfid& gfid);
@@ -77,7 +75,6 @@ class UndoLogs {
   const Brick* brick_ = nullptr;
   int private_dir_ = -1;
   UndoSlots slots_;
-  bool uses_slots_ = true;
   std::mutex mutex_;  ///< Protects the map, not the indexes.
   std::unordered_map<Gfid, std::shared_ptr<Index>, GfidHash> logs_;
 };
