@@ -57,7 +57,7 @@ class SlowDisk:
 def make(box: Any, model: Model, count: int) -> list[SlowDisk]:
     """Call this once for a sandbox, because a disk's server keeps all earlier mounts in use."""
     flags = run(["pkg-config", "--cflags", "--libs", "fuse3"]).stdout.split()
-    server = box.compile(Path(__file__).resolve().with_name("slow_disk.c"), "-std=gnu2x", *flags)
+    server = box.compile(Path(__file__).resolve().with_name("slow_disk.c"), *flags)
     disks = [SlowDisk(box, server, model) for _ in range(count)]
     for disk in disks:
         disk.mount()

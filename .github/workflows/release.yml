@@ -37,6 +37,12 @@ jobs:
             echo "debian/changelog has the version $version; name the tag v$version" >&2
             exit 1
           fi
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Install GCC 16
+        run: tools/install-gcc
       - name: Build the packages
         run: tools/package
       - name: Give the files of each system their own names

@@ -43,6 +43,12 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-debian-12-${{ github.sha }}
           restore-keys: ccache-debian-12-
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Install GCC 16
+        run: tools/install-gcc
       - name: Run the quick suite
         run: .ci/run
         env:

@@ -15,7 +15,6 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
-#include <iostream>
 #include <limits>
 #include <map>
 #include <span>
@@ -298,9 +297,9 @@ bool confirm_purge(const Request& request, const Items& items) {
   Progress::clear();
   fmt::print(stderr, "Permanently remove {} from the recycle bin? (y/n) ",
              counted(items.size() - directories, directories));
-  std::string answer;
-  std::getline(std::cin, answer);
-  return ::strcasecmp(answer.c_str(), "y") == 0 || ::strcasecmp(answer.c_str(), "yes") == 0;
+  std::array<char, 8> answer{};
+  return std::fgets(answer.data(), answer.size(), stdin) != nullptr &&
+         (::strcasecmp(answer.data(), "y\n") == 0 || ::strcasecmp(answer.data(), "yes\n") == 0);
 }
 
 Result<int> purge(const Request& request, const Place& place, const Contents& contents,

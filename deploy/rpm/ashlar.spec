@@ -24,12 +24,16 @@ Summary: Distributed filesystem compatible with GlusterFS
 License: MIT
 Source0: ashlar-%{version}.tar.gz
 
+# A toolset links against the system's C++ library, and takes only the newer symbols from an archive.
+%if 0%{?rhel}
+BuildRequires: gcc-toolset-16-gcc-c++
+BuildRequires: gcc-toolset-16-gcc-plugin-annobin
+%else
+BuildRequires: gcc-c++ >= 16
+%endif
 %if 0%{?rhel} == 9
-BuildRequires: gcc-toolset-14-gcc-c++
-BuildRequires: gcc-toolset-14-annobin-plugin-gcc
 BuildRequires: python3.11
 %else
-BuildRequires: gcc-c++ >= 12
 BuildRequires: python3 >= 3.11
 %endif
 BuildRequires: boost-devel
@@ -120,8 +124,8 @@ translators.
 %setup -q
 
 %build
-%if 0%{?rhel} == 9
-. /opt/rh/gcc-toolset-14/enable
+%if 0%{?rhel}
+export PATH=/opt/rh/gcc-toolset-16/root/usr/bin:$PATH
 %endif
 %meson --buildtype=release -Dtests=false -Dbench=false -Drdma=enabled -Dcsi=disabled
 %meson_build

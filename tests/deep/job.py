@@ -16,7 +16,6 @@ from typing import NamedTuple, NoReturn
 from deep.record import FAILED, NOT_RUN, PASSED, SKIPPED
 from deep.report import Run
 from deep.runner import Counts, outcome_of
-from lib.product import MULTIARCH
 
 STATUSES = {PASSED: 0, FAILED: 1, SKIPPED: 77}
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
@@ -36,7 +35,7 @@ class Step(NamedTuple):
 @functools.cache
 def machine() -> str:
     """Names the system, the kernel and the compiler of the packages."""
-    gcc = subprocess.check_output([f"{MULTIARCH}-g++", "-dumpfullversion"], text=True).strip()
+    gcc = subprocess.check_output(["g++", "-dumpfullversion"], text=True).strip()
     system = platform.freedesktop_os_release()["PRETTY_NAME"]
     return f"{system} for {platform.machine()}, with Linux {platform.release().partition('-')[0]} and GCC {gcc}"
 

@@ -46,9 +46,9 @@ def packages(commit: str, may_install: bool) -> None:
     unpack(origin.parent, WORK / "stage")
     usr, program = WORK / "stage/usr", WORK / "tests/capi/capi_test"
     program.parent.mkdir(parents=True, exist_ok=True)
-    call("cc", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64", "-pthread", "-I.", f"-I{usr}/include", "-o", program,
-         *sorted(ROOT.glob("tests/capi/*.c")), f"-L{usr}/lib/{MULTIARCH}", f"-Wl,-rpath-link,{usr}/lib/{MULTIARCH}",
-         "-lgfapi", "-lcmocka", "-lacl")
+    call("cc", "-std=c23", "-D_GNU_SOURCE", "-D_FILE_OFFSET_BITS=64", "-pthread", "-I.", f"-I{usr}/include",
+         "-o", program, *sorted(ROOT.glob("tests/capi/*.c")), f"-L{usr}/lib/{MULTIARCH}",
+         f"-Wl,-rpath-link,{usr}/lib/{MULTIARCH}", "-lgfapi", "-lcmocka", "-lacl")
 
 
 def simulator_targets(build: Path) -> list[str]:

@@ -20,7 +20,8 @@ def record(volume: DiskVolume, index: int) -> str:
 
 def node_without_mount_identity(box: Sandbox) -> Node:
     node, library = box.node(), box.new_store(kind="dir") / "anonymous.so"
-    run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).parent.parent / "lib/anonymous_mounts.c"])
+    run(["gcc", "-std=c23", "-shared", "-fPIC", "-o", library,
+         Path(__file__).parent.parent / "lib/anonymous_mounts.c"])
     node.kill_glusterd()
     node.run(["env", f"LD_PRELOAD={library}", node.product.program("glusterd"), "-p", "/run/glusterd.pid"])
     wait_for_daemon("glusterd's answers", lambda: node.gluster("volume", "list", check=False).returncode == 0)

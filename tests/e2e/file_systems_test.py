@@ -15,7 +15,7 @@ from lib.shell import run, wait_for, wait_for_daemon
 def node_with_library(box, source, file):
     """Returns the node, and a directory that is first in its daemon's PATH and has `file` for the library."""
     node, folder = box.node(), box.new_store(kind="dir")
-    run(["gcc", "-shared", "-fPIC", f'-D{file.upper()}="{folder}/{file}"', "-o", folder / "preload.so",
+    run(["gcc", "-std=c23", "-shared", "-fPIC", f'-D{file.upper()}="{folder}/{file}"', "-o", folder / "preload.so",
          Path(__file__).parent.parent / "lib" / source])
     node.kill_glusterd()
     node.run(["sh", "-c", 'LD_PRELOAD=$0/preload.so PATH=$0:$PATH exec "$1" -p /run/glusterd.pid',

@@ -17,7 +17,7 @@ class NodeClock:
         folder = node.sandbox.new_store(kind="dir")
         self._file, library = folder / "shift", folder / "clock.so"
         self._file.write_bytes(bytes(8))
-        run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("shifted_clock.c")])
+        run(["gcc", "-std=c23", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("shifted_clock.c")])
         self._node, self._launcher = node, ["env", f"LD_PRELOAD={library}", f"CLOCK_SHIFT_FILE={self._file}"]
         node.kill_glusterd()
         node.start_glusterd(launcher=self._launcher)

@@ -94,7 +94,7 @@ class Sandbox:
         source = Path(__file__).parent.parent / "e2e" / "programs" / source
         program = self.scratch / "programs" / source.stem
         program.parent.mkdir(exist_ok=True)
-        warn = ["-O1", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", "-pthread"]
+        warn = ["-std=c23", "-O1", "-Wall", "-Wextra", "-Werror", "-D_GNU_SOURCE", "-pthread"]
         run(["cc", *warn, "-o", program, source, *flags])
         return program
 
