@@ -41,7 +41,7 @@ msg::ReportRequest ReportSender::take_batch() {
   return request;
 }
 
-// The glusterd of GlusterFS or of an earlier release refuses the call, and the reports are lost.
+// The glusterd of GlusterFS refuses the call, and the reports are lost.
 void ReportSender::send_all() {
   constexpr Nanos batching_delay = std::chrono::milliseconds(100);
   constexpr Nanos reply_wait = std::chrono::seconds(10);

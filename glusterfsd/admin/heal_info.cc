@@ -42,7 +42,7 @@ struct BrickIndex {
 /// "heal", "split-brain" or "possibly-healing" for each entry; empty if it needs no heal.
 using HealStates = std::map<Gfid, std::string_view>;
 
-/// Returns an empty text for a brick of GlusterFS or of an earlier release.
+/// Returns an empty text for a brick of GlusterFS.
 Result<std::string> read_heal_stamp(Graph& graph, Xlator& leaf) {
   const Result<Dict> dict = get_xattr(leaf, graph.inodes().root(), heal_stamp::key.text);
   if (dict) return std::string(dict->get_text(heal_stamp::key).value_or(""));
@@ -50,7 +50,7 @@ Result<std::string> read_heal_stamp(Graph& graph, Xlator& leaf) {
   return std::unexpected(dict.error());
 }
 
-/// A brick of GlusterFS or of an earlier release does not know the request, and never waits. An
+/// A brick of GlusterFS does not know the request, and never waits. An
 /// unverified brick may have lost changes that its partner has, so it waits even if it leads.
 Result<bool> waits_for_partner(Xlator& leaf, bool is_unverified) {
   Call call = heal_tool_call();

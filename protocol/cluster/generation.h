@@ -70,7 +70,7 @@ namespace ashlar::seal {
 
 /// An IPC for trusted clients. When it has succeeded, no creation of a file is in progress on the
 /// brick, and new ones fail with EROFS until the volume's bricks change or the brick restarts. A
-/// brick of GlusterFS or of an earlier release fails it with another error than ENOTCONN or EAGAIN.
+/// brick of GlusterFS fails it with another error than ENOTCONN or EAGAIN.
 inline constexpr std::uint32_t set_ipc = 0x41534c01;
 
 }  // namespace ashlar::seal

@@ -32,7 +32,7 @@ inline constexpr std::uint32_t notice_procedure = 101;
 
 /// From a client. It succeeds as soon as the brick's disk has completed a write.
 inline constexpr std::uint32_t check_ipc = 0x414c4701;
-/// Bricks of 0.3.0 return a few more than `pending_min` entries, whatever the client asks for.
+/// The bounds of the number of entries that lag::pending asks for.
 inline constexpr std::int64_t pending_min = 30, pending_max = 10'000;
 
 /// From protocol/server to storage/posix, which replies when its disk has completed a write.

@@ -21,7 +21,7 @@ inline constexpr std::uint32_t state_ipc = 0x414c4403;
 inline constexpr std::uint32_t force_ipc = 0x414c4404;
 
 inline bool is_request(std::uint32_t number) { return number >= hold_ipc && number <= force_ipc; }
-/// Whether the error is the answer of a brick of GlusterFS or of an earlier release.
+/// Whether the error is the answer of a brick of GlusterFS.
 inline bool is_unknown_request(Errno error) {
   return error == Errno::nosys || error == Errno::opnotsupp || error == Errno::perm;
 }

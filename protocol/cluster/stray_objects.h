@@ -10,7 +10,7 @@
 namespace ashlar::strays {
 
 /// The brick removes the object if it is empty, and otherwise moves it to `directory`. It fails
-/// with EEXIST if the object has a gfid. A brick of GlusterFS or of an earlier release fails too.
+/// with EEXIST if the object has a gfid. A brick of GlusterFS fails too.
 inline constexpr std::uint32_t set_aside_ipc = 0x41535401;
 /// In the brick's .glusterfs.
 inline constexpr const char* directory = "lost+found";

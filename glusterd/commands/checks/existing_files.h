@@ -18,8 +18,7 @@ struct FileImport {
   std::string needs_user_form = {};
 };
 
-/// Every command that creates a brick calls this before it claims the directory. A node of a
-/// release before 0.4.0 does not report the contents of its directories. Suspends.
+/// Every command that creates a brick calls this before it claims the directory. Suspends.
 /// volume  the volume after the change
 /// fresh   its new bricks
 /// is_reset  they replace themselves, so they have been members of their sets all along

@@ -128,7 +128,7 @@ Result<Void> check_bricks_complete_gfids(Graph& graph) {
   const Result<Loc> found = search_short_form(graph, call, short_gfid::lowest);
   if (found || found.error() != Errno::opnotsupp) return Void{};  // bricks may be down
   return fail(Errno::opnotsupp, "fuse",
-              "the option nfs-export needs bricks of Ashlar 0.4.0 or later: upgrade the servers, "
+              "the option nfs-export needs bricks of Ashlar, not of GlusterFS: upgrade the servers, "
               "or remove the option");
 }
 

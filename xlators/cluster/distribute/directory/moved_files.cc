@@ -46,7 +46,7 @@ bool ReaddirFops::may_have_missed_files(ListedNames& shown) {
 }
 
 /// Reads entries of one subvolume, and at its end the names that it has removed since the listing
-/// began. Bricks of GlusterFS and of earlier releases report none.
+/// began. Bricks of GlusterFS report none.
 /// Suspends; cost 1 round trip, and 1 more if that takes over a second
 Result<Readdirp::Reply> ReaddirFops::read_one(Call& call, const Readdirp& op, Child child,
                                               std::uint64_t offset) {

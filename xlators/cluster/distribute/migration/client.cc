@@ -238,7 +238,7 @@ Result<std::string> MigrationClient::read_back(Call& call, const InodePtr& inode
 
 /// Whether a request may be sent to `child` without the copy lock. The pieces of a striped file
 /// change their modes one after another, and so would not all refuse it.
-/// Suspends; cost 1 round trip each minute, because an older brick can return to its set
+/// Suspends; cost 1 round trip each minute, because a brick of GlusterFS can return to its set
 bool MigrationClient::refuses_if_migrating(Call& call, Child child) {
   if (xlator().children()[child]->type() == "cluster/stripe") return false;
   if (const Support& known = refusing_[child]; lane().now() < known.valid_until)

@@ -10,7 +10,7 @@
 namespace ashlar::distribute {
 
 /// The first attempt goes without the lock, on the condition that the file does not migrate.
-/// cost  1 round trip; 2 more on older bricks and stripes; about 8 for a migrating file
+/// cost  1 round trip; 2 more on GlusterFS's bricks and stripes; about 8 for a migrating file
 template <class F>
 Result<typename F::Reply> MigrationClient::apply_once(Call& call, const F& op) {
   const InodePtr inode = inode_of(op);

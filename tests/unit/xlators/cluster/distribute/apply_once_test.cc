@@ -33,7 +33,7 @@ class ApplyOnce : public MoveTest {
     op.dict.set_bytes(DictKey("user.count"), to_big_endian(amount));
     return user.send(op);
   }
-  /// The gated client finds bricks of release 0.4.0.
+  /// The gated client finds bricks of GlusterFS.
   void pretend_older_bricks() {
     for (std::size_t brick = 0; brick < bricks.size(); ++brick) {
       gate(brick).on_xdata = [](Dict& xdata) { xdata.erase(linkto_writes::not_if_migrating); };
