@@ -20,6 +20,9 @@ namespace ashlar::recycle {
 /// The bin is /.recycle-bin/UID/HOUR.CLIENT/ENTRY.
 inline constexpr std::string_view root_name = ".recycle-bin";
 
+/// CLIENT begins with this letter if the entries of the directory have an Entry::deleter().
+inline constexpr char deleters_mark = 'p';
+
 /// The gfid of each directory of the bin begins with these bytes. No random gfid does, and all
 /// random gfids sort before it.
 inline constexpr std::array<std::uint8_t, 8> gfid_prefix = {0xff, 0xff, 0xff, 0xff,
@@ -45,12 +48,15 @@ struct Entry {
     name = 'n',       ///< The whole name of the file entry with the same time.
   };
   static constexpr std::size_t salt_bytes = 4, name_bytes_max = 194;
+  /// The lowest bits of the time are those of the pid of the process that has made the deletion.
+  static constexpr std::uint64_t deleter_mask = (1 << 14) - 1;
 
   std::uint64_t time_ns = 0;  ///< Of the deletion. No two deletions in one directory share it.
   Kind kind = Kind::file;
   Gfid parent;
   std::string name;  ///< text() keeps only its first `name_bytes_max` bytes.
 
+  std::uint64_t deleter() const { return time_ns & deleter_mask; }
   std::string text() const;
   static std::optional<Entry> parse(std::string_view text);
 };

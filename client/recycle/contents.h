@@ -27,6 +27,11 @@ struct Item {
   bool is_orphan = false;  ///< The path begins like that.
 
   bool is_directory() const { return entry.kind == Entry::Kind::directory; }
+  /// Tells the processes apart that have made deletions. Those that a client has not recorded count
+  /// as one.
+  std::uint64_t deleter() const {
+    return hour.contains(deleters_mark) ? entry.deleter() : Entry::deleter_mask + 1;
+  }
 };
 
 /// A directory from which something was deleted.

@@ -18,6 +18,7 @@
 #include <iostream>
 #include <limits>
 #include <map>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,6 +28,7 @@
 #include "client/places.h"
 #include "client/recycle/contents.h"
 #include "client/recycle/restore.h"
+#include "client/recycle/selection.h"
 #include "client/recycle/system.h"
 #include "core/text_parts.h"
 #include "core/units.h"
@@ -37,15 +39,16 @@ namespace {
 
 constexpr std::string_view usage =
     "usage: gluster-recycle list [--all] [OPTION...] [PATH]\n"
-    "       gluster-recycle restore [--to DIRECTORY] [OPTION...] PATH\n"
+    "       gluster-recycle restore [--all] [--yes] [--to DIRECTORY] [OPTION...] PATH\n"
     "       gluster-recycle purge [--yes] [OPTION...] PATH\n"
     "options:\n"
     "  --since TIME, --until TIME  only deletions of this period: YYYY-MM-DD [HH:MM[:SS]],\n"
     "                              or an age such as 30m, 12h or 2d\n"
     "  --user USER                 the bin of another user (for root)\n"
-    "  --all                       list every file instead of one line for each tree\n"
+    "  --all                       list every file instead of one line for each tree;\n"
+    "                              restore the deletions of all processes\n"
     "  --to DIRECTORY              restore PATH into this directory of the same mount\n"
-    "  --yes                       purge without asking on a terminal\n";
+    "  --yes                       purge, or restore beside existing files, without asking\n";
 
 constexpr std::uint64_t ns_per_second = 1'000'000'000;
 /// Deletions that are further apart belong to different runs.
@@ -54,7 +57,7 @@ constexpr std::uint64_t run_gap_ns = 60 * ns_per_second;
 struct Request {
   std::string command, path = ".", to;
   std::uint64_t since_ns = 0, until_ns = std::numeric_limits<std::uint64_t>::max();
-  bool has_since = false, lists_all = false, is_confirmed = false;
+  bool has_since = false, takes_all = false, is_confirmed = false;
   uid_t uid = ::geteuid();
 };
 
@@ -116,7 +119,7 @@ Result<Request> parse_request(int argc, char** argv) {
     } else if (found == 't' && *optarg != '\0') {
       request.to = optarg;
     } else if (found == 'a') {
-      request.lists_all = true;
+      request.takes_all = true;
     } else if (found == 'h') {
       return Request{.command = "help"};
     } else {
@@ -129,8 +132,8 @@ Result<Request> parse_request(int argc, char** argv) {
     return fail(Errno::inval, {}, "the command must be list, restore or purge");
   if (argc - optind > 1 || (optind == argc ? !is_list : *argv[optind] == '\0'))
     return fail(Errno::inval, {}, "name one path");
-  if ((request.lists_all && !is_list) || (!request.to.empty() && !is_restore))
-    return fail(Errno::inval, {}, "--all is for list, and --to for restore");
+  if ((request.takes_all && !is_list && !is_restore) || (!request.to.empty() && !is_restore))
+    return fail(Errno::inval, {}, "--all is for list and restore, and --to for restore");
   if (optind < argc) request.path = argv[optind];
   TRY_VOID(set_period(request, since, until));
   return request;
@@ -205,7 +208,7 @@ std::map<std::string, Row> rows_of(const Request& request, const Place& place,
     if ((::lstat(path.c_str(), &file) == 0) != is_file) continue;
     const Item* top = item;
     for (const Item* above = nullptr;
-         !request.lists_all && (above = contents.parent_of(*top).removal) != nullptr &&
+         !request.takes_all && (above = contents.parent_of(*top).removal) != nullptr &&
          is_within(above->path, place.top) && above->entry.time_ns <= run.back()->entry.time_ns;)
       top = above;
     Row& row = rows[fmt::format("{:016x}{}", top->entry.time_ns, top->path)];
@@ -260,6 +263,37 @@ Restore::Counts remove_entries(const Place& place, const Contents& contents, con
   return counts;
 }
 
+/// Prints the paths on the standard error, the newest first.
+void show_paths(const Place& place, const Items& items) {
+  constexpr std::size_t shown_max = 20;
+  Progress::clear();
+  for (const Item* item : items | std::views::reverse | std::views::take(shown_max))
+    fmt::print(stderr, "  {}{}\n", printable(place.mount_path + item->path),
+               item->is_directory() ? "/" : "");
+  if (items.size() > shown_max) fmt::print(stderr, "  and {} more\n", items.size() - shown_max);
+}
+
+bool is_answer_yes() {
+  std::string answer;
+  std::getline(std::cin, answer);
+  return ::strcasecmp(answer.c_str(), "y") == 0 || ::strcasecmp(answer.c_str(), "yes") == 0;
+}
+
+/// Without a terminal, nobody can look at the selection, so it needs --yes.
+Result<Void> confirm_restore(const Place& place, const Items& items) {
+  Progress::clear();
+  fmt::print(stderr,
+             "These would return beside existing files. A journal or a lock file that a program "
+             "has deleted on purpose can then damage its data:\n");
+  show_paths(place, items);
+  if (::isatty(STDIN_FILENO) == 1) {
+    fmt::print(stderr, "Restore them? (y/n) ");
+    if (is_answer_yes()) return Void{};
+  }
+  return fail(Errno::canceled, {},
+              "nothing was restored; name each file that you want, use --to, or add --yes");
+}
+
 Result<int> restore(const Request& request, const Place& place, const Contents& contents,
                     const Items& items) {
   Restore::Plan plan{.mount_path = place.mount_path,
@@ -278,16 +312,29 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
     const Result<Gfid> gfid = now ? now->gfid() : Gfid::null();
     return item->is_directory() && gfid && is_same_lineage(*gfid, item->record.stat.gfid);
   };
-  Items chosen;
+  Items series;
   for (bool is_done = false; !is_done; runs.pop_back()) {
-    chosen.insert(chosen.begin(), runs.back().begin(), runs.back().end());
+    series.insert(series.begin(), runs.back().begin(), runs.back().end());
     is_done = runs.size() == 1 || !std::ranges::all_of(runs.back(), is_restored);
   }
-  const Restore::Counts counts = Restore(place.mount, contents, std::move(plan)).run(chosen);
+  const Selection selection = request.takes_all
+                                  ? Selection{.chosen = series, .others = {}}
+                                  : select_deletions(place.mount, contents, series, place.top);
+  if (!selection.others.empty()) {
+    Progress::clear();
+    fmt::print(stderr,
+               "Other processes have deleted these, so they stay in the bin. Name those that you "
+               "want, or add --all:\n");
+    show_paths(place, selection.others);
+  }
+  if (!request.is_confirmed && joins_surviving_files(place.mount, contents, selection.chosen, plan))
+    TRY_VOID(confirm_restore(place, selection.chosen));
+  const Restore::Counts counts =
+      Restore(place.mount, contents, std::move(plan)).run(selection.chosen);
   // A later restore would use these records again, and bring back old names and modes.
   const std::size_t leftovers = remove_entries(place, contents, counts.restored).failures;
   fmt::print("restored {}\n", counted(counts.files, counts.directories));
-  return counts.failures + leftovers == 0 ? 0 : 1;
+  return counts.failures + leftovers == 0 && selection.is_whole ? 0 : 1;
 }
 
 /// Asks the user, unless the program runs without a terminal, as in a script.
@@ -298,9 +345,7 @@ bool confirm_purge(const Request& request, const Items& items) {
   Progress::clear();
   fmt::print(stderr, "Permanently remove {} from the recycle bin? (y/n) ",
              counted(items.size() - directories, directories));
-  std::string answer;
-  std::getline(std::cin, answer);
-  return ::strcasecmp(answer.c_str(), "y") == 0 || ::strcasecmp(answer.c_str(), "yes") == 0;
+  return is_answer_yes();
 }
 
 Result<int> purge(const Request& request, const Place& place, const Contents& contents,

@@ -167,7 +167,7 @@ def test_files_under_retention_enter_and_leave_the_bin(box):
         assert sorted(listed(mount, uid=ALICE.uid)) == ["/home/ended", "/home/purged", "/home/young"]
         time.sleep(5)  # the auto-commit period
         recycle(mount, "purge", home / "purged", uid=ALICE.uid)
-        recycle(mount, "restore", home, uid=ALICE.uid)
+        recycle(mount, "restore", "--yes", home, uid=ALICE.uid)
         assert listed(mount, uid=ALICE.uid) == []
         for name in ("young", "ended"):
             assert (home / name).read_text() == name and (home / name).stat().st_nlink == 1

@@ -129,7 +129,7 @@ def test_nothing_is_missing_after_kills(box):
     began = time.monotonic()
     remove(mount)
     duration = time.monotonic() - began
-    again = ("restore", "--since", "2000-01-01")
+    again = ("restore", "--all", "--yes", "--since", "2000-01-01")
     for moment in range(KILLS):
         interrupted = mount.node.start(command(*again, mount / "home", uid=ALICE.uid), stdout=subprocess.DEVNULL)
         time.sleep(3 * duration * (moment + 0.5) / KILLS)
@@ -177,7 +177,7 @@ def test_users_reach_only_their_own_deletions(box):
     assert refused.returncode == 1 and "Permission denied" in refused.stderr, refused
     # Root follows no link, and puts nothing into a directory that has changed hands.
     (mount / "shared").symlink_to("home")
-    assert "taken" in recycle(mount, "restore", "--user", "1000", mount.path, check=False).stderr
+    assert "taken" in recycle(mount, "restore", "--yes", "--user", "1000", mount.path, check=False).stderr
     assert os.listdir(mount / "home") == ["secret"]
     (mount / "shared").unlink()
     with BOB.acting():
@@ -185,7 +185,7 @@ def test_users_reach_only_their_own_deletions(box):
     assert "another user" in recycle(mount, "restore", "--user", "1000", mount / "shared", check=False).stderr
     assert os.listdir(mount / "shared") == []
     (mount / "shared").rmdir()
-    recycle(mount, "restore", "--user", "1000", mount.path)
+    recycle(mount, "restore", "--yes", "--user", "1000", mount.path)
     assert (mount / "shared").stat().st_uid == ALICE.uid and (mount / "shared/key").read_text() == "key"
 
 

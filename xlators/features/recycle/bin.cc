@@ -111,7 +111,9 @@ Result<InodePtr> Bin::current_directory(const Call& caller) {
   Result<InodePtr> made = fail(Errno::notconn);
   for (int i = 0; i < name_attempts && !made && made.error() == Errno::notconn; ++i)
     made = make_directory(
-        call, Loc::of(parent, fmt::format("{}.{:016x}", hour, owner_.lane().random())), 0700);
+        call,
+        Loc::of(parent, fmt::format("{}.{}{:016x}", hour, deleters_mark, owner_.lane().random())),
+        0700);
   std::erase_if(current_, [&](const auto& one) { return one.second.hour != hour; });
   if (made) current_[caller.uid] = {.hour = hour, .directory = *made};
   return made;

@@ -120,7 +120,7 @@ class Recycle final : public Xlator {
   void apply(Options options);
   bool keeps(const Call& call, const Loc& loc) const;
   bool is_excluded(const std::string& name) const;
-  Entry new_entry(Entry::Kind kind, const Loc& loc);
+  Entry new_entry(const Call& call, Entry::Kind kind, const Loc& loc);
   bool is_lack_of_space(const Error& error);
   template <class F>
   Result<ParentReply> cannot_keep(Call& call, F& op, const Error& why);
@@ -170,10 +170,12 @@ bool Recycle::is_excluded(const std::string& name) const {
   });
 }
 
-Entry Recycle::new_entry(Entry::Kind kind, const Loc& loc) {
+Entry Recycle::new_entry(const Call& call, Entry::Kind kind, const Loc& loc) {
   const FileTime now = lane().wall_time();
-  last_time_ns_ =
-      std::max(last_time_ns_ + 1, static_cast<std::uint64_t>(now.sec) * 1'000'000'000 + now.nsec);
+  const std::uint64_t now_ns = static_cast<std::uint64_t>(now.sec) * 1'000'000'000 + now.nsec;
+  // Rounding up keeps the time from preceding a whole second that --since may name.
+  const std::uint64_t step = (std::max(last_time_ns_, now_ns) | Entry::deleter_mask) + 1;
+  last_time_ns_ = step | (static_cast<std::uint64_t>(call.pid) & Entry::deleter_mask);
   return {.time_ns = last_time_ns_, .kind = kind, .parent = loc.pargfid(), .name = loc.name};
 }
 
@@ -273,7 +275,7 @@ Result<Unlink::Reply> Recycle::fop(Call& call, Unlink& op) {
 
 /// errors  replace_condition::refusal: another file has got the name, and nothing was deleted
 Result<Unlink::Reply> Recycle::keep_name_and_file(Call& call, Unlink& op) {
-  const Entry entry = new_entry(Entry::Kind::file, op.loc);
+  const Entry entry = new_entry(call, Entry::Kind::file, op.loc);
   if (entry.name.size() <= Entry::name_bytes_max) return keep_file(call, op, entry);
   Entry name = entry;
   name.kind = Entry::Kind::name;
@@ -392,7 +394,8 @@ Result<Rmdir::Reply> Recycle::fop(Call& call, Rmdir& op) {
   Iatt& stat = record.open.stat;
   const InodePtr directory = inodes().intern(stat), parent = op.loc.parent;
   if (auto* mtime = directory->slots().get<OriginalMtime>(index())) stat.mtime = mtime->get(stat);
-  const Result<Loc> kept = bin_.add_record(call, new_entry(Entry::Kind::directory, op.loc), record);
+  const Result<Loc> kept =
+      bin_.add_record(call, new_entry(call, Entry::Kind::directory, op.loc), record);
   if (!kept) return cannot_keep(call, op, kept.error());
   Result<Rmdir::Reply> reply = with_mtime(call, *parent, [&] { return next(call, op); });
   if (reply) ++kept_;
