@@ -6,13 +6,16 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cstring>
 #include <filesystem>
 #include <optional>
 #include <set>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
+#include "core/name_text.h"
 #include "glusterd/quota/survey.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/quota_charge.h"
@@ -31,6 +34,56 @@ std::optional<std::string> path_on(const Brick& brick, const QuotaLimit& limit) 
   const std::string path = fs::canonical(quota::handle_path(root, account_of(limit).gfid), error);
   if (error || !path.starts_with(root)) return std::nullopt;
   return path == root ? "/" : path.substr(root.size());
+}
+
+/// Returns 0 if the directory has no value for the limit.
+std::int64_t hard_limit_on(const Volume& volume, const Brick& brick, const std::string& path,
+                           const QuotaLimit& limit) {
+  std::string value(16, '\0');
+  const ssize_t size = BrickXattrs(volume.xattr_form)
+                           .get(brick.path + path, limit_xattr(volume, limit.is_objects).c_str(),
+                                value.data(), value.size());
+  return size == std::ssize(value) ? static_cast<std::int64_t>(quota::leading_number(value)) : 0;
+}
+
+/// What the local bricks have of a limit. The name is empty if they lack its directory.
+QuotaLimit stored_limit(const Volume& volume, const std::vector<Brick>& local_bricks,
+                        QuotaLimit limit) {
+  for (const Brick& brick : local_bricks) {
+    const std::optional<std::string> path = path_on(brick, limit);
+    if (!path || limit.hard > 0) continue;
+    limit.name = *path;
+    limit.hard = hard_limit_on(volume, brick, *path, limit);
+  }
+  return limit;
+}
+
+/// Enabling quota raises the number in the names of the xattrs.
+bool was_disabled_since(Volume volume, const std::vector<Brick>& local_bricks,
+                        const QuotaLimit& limit) {
+  while (volume.quota_version > 0) {
+    --volume.quota_version;
+    if (stored_limit(volume, local_bricks, limit).hard > 0) return true;
+  }
+  return false;
+}
+
+std::string shell_quoted(std::string_view word) {
+  std::string text = "'";
+  for (const char c : word) text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return text + "'";
+}
+
+std::string command_to_set(const Volume& volume, const QuotaLimit& limit) {
+  const bool is_plain = std::ranges::all_of(limit.name, [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("/._-").contains(static_cast<char>(c));
+  });
+  return fmt::format("gluster volume quota {} {} {} {}", volume.name,
+                     limit.is_objects ? "limit-objects" : "limit-usage",
+                     is_plain ? limit.name : shell_quoted(name_text::for_terminal(limit.name)),
+                     limit.hard > 0     ? std::to_string(limit.hard)
+                     : limit.is_objects ? "NUMBER"
+                                        : "SIZE");
 }
 
 /// The bytes that Ashlar would count below `path`. Files that vanish during the walk are skipped.
@@ -69,11 +122,7 @@ Result<std::optional<QuotaWarning>> warning_for(const Volume& volume,
         brick == set.end() ? std::nullopt : path_on(*brick, limit);
     if (!path) continue;
     name = *path;
-    std::string value(16, '\0');
-    if (BrickXattrs(volume.xattr_form)
-            .get(brick->path + name, limit_xattr(volume, false).c_str(), value.data(),
-                 value.size()) > 0)
-      hard = static_cast<std::int64_t>(quota::leading_number(value));
+    if (const std::int64_t stored = hard_limit_on(volume, *brick, name, limit)) hard = stored;
     TRY(const std::int64_t here, bytes_below(*brick, name));
     bytes += static_cast<double>(here);
     ++sets_seen;
@@ -86,14 +135,7 @@ Result<std::optional<QuotaWarning>> warning_for(const Volume& volume,
                           "and refuse new data there. Unlike GlusterFS, it counts all shards of a "
                           "sharded file",
                           bytes, name, hard),
-      .remedy = fmt::format("Raise the limit with 'gluster volume quota {} limit-usage {} SIZE'",
-                            volume.name, name)};
-}
-
-std::string shell_quoted(std::string_view word) {
-  std::string text = "'";
-  for (const char c : word) text += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return text + "'";
+      .remedy = "Raise the limit: " + command_to_set(volume, {.account = "", .name = name})};
 }
 
 }  // namespace
@@ -144,12 +186,48 @@ std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
   if (!limits) return {unchecked(limits.error())};
   std::vector<QuotaWarning> warnings;
   for (const QuotaLimit& limit : *limits) {
+    if (const QuotaLimit stored = stored_limit(volume, local_bricks, limit);
+        !stored.name.empty() && stored.hard <= 0)
+      warnings.push_back(
+          {.text = fmt::format("no brick of this node has the value of a quota limit of {}, so the "
+                               "limit may be lost in the move",
+                               name_text::for_terminal(stored.name)),
+           .remedy = "Set it again: " + command_to_set(volume, stored)});
     if (limit.is_objects) continue;
     const Result<std::optional<QuotaWarning>> warning = warning_for(volume, local_bricks, limit);
     if (!warning)
       warnings.push_back(unchecked(warning.error()));
     else if (*warning)
       warnings.push_back(**warning);
+  }
+  return warnings;
+}
+
+std::vector<QuotaWarning> lost_limit_warnings(const Volume& volume,
+                                              const std::vector<QuotaLimit>& current,
+                                              const std::vector<Brick>& local_bricks,
+                                              const std::string& volume_directory) {
+  // A damaged file has stopped the import, which reports it.
+  const std::vector<QuotaLimit> listed =
+      read_quota_conf(volume_directory).value_or(std::vector<QuotaLimit>());
+  std::set<std::pair<std::string, bool>> had, has;
+  for (const QuotaLimit& limit : listed) had.emplace(limit.account, limit.is_objects);
+  for (const QuotaLimit& limit : current) has.emplace(limit.account, limit.is_objects);
+  std::vector<QuotaWarning> warnings;
+  for (const QuotaLimit& limit : listed) {
+    if (has.contains({limit.account, limit.is_objects})) continue;
+    const QuotaLimit stored = stored_limit(volume, local_bricks, limit);
+    // Pools exist whose import has dropped both limits of a directory that had two.
+    const std::pair other(limit.account, !limit.is_objects);
+    const bool lacks_both = had.contains(other) && !has.contains(other);
+    if (stored.name.empty() || (stored.hard > 0 && !lacks_both)) continue;
+    if (stored.hard <= 0 && was_disabled_since(volume, local_bricks, limit)) continue;
+    warnings.push_back(
+        {.text = fmt::format("{} on volume {} had a quota limit under GlusterFS, and has lost it",
+                             name_text::for_terminal(stored.name), volume.name),
+         .remedy = fmt::format("If you no longer want the limits that are reported, delete "
+                               "{}/quota.conf. Otherwise run: {}",
+                               volume_directory, command_to_set(volume, stored))});
   }
   return warnings;
 }

@@ -22,12 +22,20 @@ struct QuotaWarning {
   std::string remedy;
 };
 
-/// Returns a warning for each directory that would exceed its limit when counted by length.
+/// Returns a warning for each directory that would exceed its limit when counted by length, and
+/// for each limit that cannot be imported.
 /// GlusterFS counts allocated blocks instead, and no shards. The usage is extrapolated from
 /// `local_bricks`, whose limited directories are walked.
 std::vector<QuotaWarning> classic_quota_warnings(const Volume& volume,
                                                  const std::vector<Brick>& local_bricks,
                                                  const std::string& volume_directory);
+
+/// Returns a warning for each limit of an existing directory that GlusterFS had and that is not
+/// among `current`, unless the administrator has probably removed it since the import.
+std::vector<QuotaWarning> lost_limit_warnings(const Volume& volume,
+                                              const std::vector<QuotaLimit>& current,
+                                              const std::vector<Brick>& local_bricks,
+                                              const std::string& volume_directory);
 
 /// Returns a shell script that enables quota under GlusterFS and sets the record's limits.
 std::string restore_quota_script(const VolumeRecord& record,

@@ -11,6 +11,7 @@
 #include <span>
 #include <utility>
 
+#include "core/name_text.h"
 #include "core/options.h"
 #include "glusterd/quota/classic.h"
 #include "glusterd/state/apply.h"
@@ -263,15 +264,14 @@ Outcome<std::vector<QuotaLimit>> Quotas::read_classic_limits(const Volume& volum
   const std::string directory = cluster_.directory() + "/vols/" + volume.name;
   TRY(const std::vector<QuotaLimit> listed,
       or_refuse(offload([&] { return read_quota_conf(directory); })));
-  std::vector<std::string> gfids;
-  gfids.reserve(listed.size());
-  for (const QuotaLimit& limit : listed) gfids.push_back(limit.account);
+  std::set<std::string> gfids;  // a directory is listed once for each of its limits
+  for (const QuotaLimit& limit : listed) gfids.insert(limit.account);
   const Answers answers = ask(volume, Caller::command, [&](std::size_t) -> Json {
     return {{"request", "xattrs"},
             {"names", gfids},
             {"xattrs", Json::array({limit_xattr(volume, false), limit_xattr(volume, true)})}};
   });
-  TRY(auto paths, resolve(volume, gfids));
+  TRY(auto paths, resolve(volume, {gfids.begin(), gfids.end()}));
   std::vector<QuotaLimit> limits;
   for (QuotaLimit limit : listed) {
     for (const Result<Json>& answer : answers) {
@@ -287,6 +287,9 @@ Outcome<std::vector<QuotaLimit>> Quotas::read_classic_limits(const Volume& volum
       limits.push_back(std::move(limit));
     else if (!limit.name.empty() && !std::ranges::all_of(answers, has_answered))
       return unanswered(volume, answers);  // the missing brick may have the limit
+    else if (!limit.name.empty())
+      log_.warning("volume {}: no brick has the value of a quota limit of {}; see 'gluster doctor'",
+                   volume.name, name_text::for_terminal(limit.name));
   }
   return limits;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "glusterd/commands/reporting.h"
+#include "glusterd/quota/classic.h"
 #include "glusterd/quota/quotas.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/quota_keys.h"
@@ -50,6 +51,16 @@ void check_quota_survey(const Survey& survey, Findings& findings) {
 }
 
 /// Suspends.
+void check_imported_limits(Services& services, const Survey& survey, Findings& findings) {
+  const Volume& volume = survey.volume;
+  const std::vector<Brick> bricks = services.bricks.local_bricks(volume);
+  const std::string directory = services.cluster.directory() + "/vols/" + volume.name;
+  for (QuotaWarning& lost :
+       offload([&] { return lost_limit_warnings(volume, survey.limits, bricks, directory); }))
+    findings.warning(coded("quota-limit-lost"), std::move(lost.text), std::move(lost.remedy));
+}
+
+/// Suspends.
 bool has_online_brick(Services& services, const std::string& name) {
   const VolumeRecord* record = services.cluster.state().find(name);
   if (record == nullptr) return false;
@@ -71,6 +82,7 @@ void Quotas::check(Services& services, const NodeFacts& facts, Findings& all) {
   const auto surveys = parallel(names, [&](const std::string& name) { return survey(name); });
   for (std::size_t i = 0; i < names.size(); ++i) {
     Findings findings = all.about(names[i]);
+    if (surveys[i]) check_imported_limits(services, *surveys[i], findings);
     if (surveys[i])
       check_quota_survey(*surveys[i], findings);
     else if (has_online_brick(services, names[i]))  // other checks report bricks that are down

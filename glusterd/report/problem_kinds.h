@@ -66,6 +66,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"journal-short", "journal", "change journals hold less than a day", of_volume},
     {"quota-soft-limit", "quota", "directories, users or groups are over their soft limits", of_volume},
     {"quota-hard-limit", "quota", "directories, users or groups have reached their hard limits", of_volume},
+    {"quota-limit-lost", "quota", "limits of GlusterFS have not been taken over", of_volume},
     {"quota-uncertain", "quota", "the usage of quotas is inexact or unknown", of_volume},
     {"snapshot-overdue", "snapshots", "scheduled snapshots are overdue", of_volume},
     {"snapshot-limit", "snapshots", "volumes have reached their limits of snapshots", of_volume},

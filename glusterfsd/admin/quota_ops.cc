@@ -61,8 +61,8 @@ Result<Json> read_limit_xattrs(Graph& graph, const Json& question) {
       std::array<std::uint64_t, 2> numbers{};
       if (!value || value->size() != sizeof numbers) continue;
       std::memcpy(numbers.data(), value->data(), sizeof numbers);
-      for (const std::uint64_t number : numbers)
-        found[gfid][xattr].push_back(static_cast<std::int64_t>(be64toh(number)));
+      found[gfid][xattr] = Json::array({static_cast<std::int64_t>(be64toh(numbers[0])),
+                                        static_cast<std::int64_t>(be64toh(numbers[1]))});
     }
   }
   return found;

@@ -49,6 +49,7 @@ def test_limits_survive_the_take_over_and_the_way_back(box):
     mount.unmount()
     quota(volume, "enable")
     quota(volume, "limit-usage", "/it's here", "10MB", "70")
+    quota(volume, "limit-objects", "/it's here", "500")
     quota(volume, "limit-objects", "/", "1000")
     before = limits(volume)
     power_off([node])
