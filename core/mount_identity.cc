@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 
@@ -68,6 +70,17 @@ std::string file_system_instance(const std::string& path) {
 }
 
 }  // namespace
+
+bool reports_write_back_errors(const std::string& path) {
+  // ZFS drops no data: it suspends the pool instead.
+  constexpr std::uint32_t zfs = 0x2fc12fc1, bcachefs = 0xca451a4e;
+  constexpr std::array<std::uint32_t, 7> types = {
+      XFS_SUPER_MAGIC, EXT4_SUPER_MAGIC, BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC, TMPFS_MAGIC, zfs,
+      bcachefs};
+  struct statfs fs{};
+  return ::statfs(path.c_str(), &fs) == 0 &&
+         std::ranges::contains(types, static_cast<std::uint32_t>(fs.f_type));
+}
 
 std::string mount_identity(const std::string& path) {
   std::string boot;

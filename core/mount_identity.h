@@ -10,4 +10,8 @@ namespace ashlar {
 /// discard unsynced changes. Empty: the kernel offers no way to tell. Blocks.
 std::string mount_identity(const std::string& path);
 
+/// Whether syncfs(2) is known to report the write-back errors of the file system that holds `path`.
+/// An overlay, for one, hides those of its upper layer. Blocks.
+bool reports_write_back_errors(const std::string& path);
+
 }  // namespace ashlar

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "core/files.h"
+#include "core/mount_identity.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/state.h"
@@ -99,6 +100,14 @@ void check_durability(const Brick& brick, const std::string& topic, Findings& fi
                                    brick_name(brick), describe(checked.error())),
                        "Make sure that the pool has the feature zilsaxattr, and that the dataset "
                        "does not have sync=disabled");
+  } else if (!disk.type.empty() && !reports_write_back_errors(brick.path)) {
+    findings.add({.topic = topic,
+                  .state = Finding::State::note,
+                  .text = fmt::format(
+                      "brick {} is on a file system of type {}, which may hide write errors of its "
+                      "disk. If the brick has redundancy, each restart compares all of its files",
+                      brick_name(brick), disk.type),
+                  .remedy = "Put bricks on XFS, ext4 or btrfs; in a container, mount a volume"});
   } else if (lacks_ext4_journal(disk)) {
     findings.warning(
         topic,

@@ -109,6 +109,7 @@ Result<Void> Index::init() {
       {.directory = options_.base,
        .checkpoint_interval = std::chrono::seconds(options_.checkpoint_interval.count),
        .mount = options_.mount_id,
+       .has_peers = replica_counters_.size() > 1 || !options_.watched64.empty(),
        .sync_flag = options_.sync_flag,
        .ask_storage =
            [this](Ipc& op) {

@@ -30,6 +30,15 @@ Result<Void> check_daemon(const Call& call) {
   return fail(Errno::perm, {}, "only the self-heal daemon may verify a brick");
 }
 
+/// Has all objects of the brick compared. No write counts as lost for this reason alone.
+void distrust_checkpoints(RecoveryRecord& last, const std::string& mount) {
+  if (!last.has_lost_cache(mount)) doubt_unsynced_epochs(last.epochs);
+  last.epochs.first_known = last.epochs.first_unsynced;
+  last.checkpoint_s = 0;
+  last.is_stopped = false;
+  last.mount = "lost";
+}
+
 }  // namespace
 
 Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
@@ -41,6 +50,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   record_.mount = settings_.mount.empty()
                       ? offload([&] { return mount_identity(settings_.directory); })
                       : settings_.mount;
+  if (last && has_hidden_errors(*last)) distrust_checkpoints(*last, record_.mount);
   if (last && !last->has_lost_cache(record_.mount) && may_have_missed_error(*last)) {
     reached("recovery: a brick starts after a write-back error that nothing has recorded");
     doubt_unsynced_epochs(last->epochs);
@@ -77,6 +87,12 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
       if (!record_.is_stopped) (void)checkpoint();  // logs its error
   });
   return Void{};
+}
+
+/// Whether an earlier process may have lost writes although its syncs have succeeded. Suspends.
+bool Recovery::has_hidden_errors(const RecoveryRecord& last) const {
+  return settings_.has_peers && settings_.mount.empty() && last.epochs.generation != 0 &&
+         !offload([&] { return reports_write_back_errors(settings_.directory); });
 }
 
 /// A killed process may have received the error of a file and not recorded it, but a sync of the

@@ -25,7 +25,8 @@ class Recovery {
   struct Settings {
     std::string directory;  ///< Of the index.
     Nanos checkpoint_interval{0};
-    std::string mount;  ///< Empty: ask the kernel.
+    std::string mount;       ///< Empty: ask the kernel.
+    bool has_peers = false;  ///< Other bricks have copies with which this one can be compared.
     /// The kernel reports an error to only one syncfs. This file exists from before such a call
     /// until the record has its outcome. Empty: there is no such file.
     std::string sync_flag;
@@ -76,6 +77,7 @@ class Recovery {
  private:
   /// Syncs the file system. Suspends. errors  those of syncfs(2); the brick is unverified then
   Result<Void> checkpoint(const Dict& command = {});
+  bool has_hidden_errors(const RecoveryRecord& last) const;
   bool may_have_missed_error(const RecoveryRecord& last);
   Errno sync_file_system();
   void set_sync_flag(bool is_set);
