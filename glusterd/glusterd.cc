@@ -11,6 +11,7 @@
 #include "core/daemon.h"
 #include "core/log_settings.h"
 #include "glusterd/console/listener.h"
+#include "glusterd/container.h"
 #include "glusterd/health/health.h"
 #include "glusterd/health/report_metrics.h"
 #include "glusterd/monitor/monitor.h"
@@ -103,6 +104,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   const Shield shield;
   services_.pool.close();
   listener_.stop();
+  if (is_ending_) request_last_checkpoints(services_);
   services_.feature<Monitor>().stop_serving();
   services_.feature<ConsoleListener>().close();
   services_.feature<Health>().close();
@@ -112,6 +114,7 @@ Result<Void> Glusterd::run(const std::function<void()>& ready) {
   services_.hooks.stop();
   services_.bricks.close();  // a fiber of the nursery may have connected to a brick again
   services_.pool.close_channels();
+  if (is_ending_) stop_processes_of_container(settings_);
   return up;
 }
 

@@ -19,7 +19,7 @@ class Glusterd {
   Glusterd(RealLane& lane, const Settings& settings);
 
   /// Starts all components, calls `ready`, and serves until SIGTERM or SIGINT. Bricks keep running
-  /// afterwards. Suspends.
+  /// afterwards, unless glusterd is the command of a container. Suspends.
   /// errors  a file in the working directory is damaged · an address is in use
   Result<Void> run(const std::function<void()>& ready);
 

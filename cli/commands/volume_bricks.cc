@@ -74,6 +74,17 @@ std::expected<std::vector<std::string>, Refusal> parse_old_bricks(Args args) {
   return bricks;
 }
 
+/// Parses a command that may end with `accept-loss`, where it gives up a brick.
+template <Parsed (*parse)(Session&, Args)>
+Parsed with_consent(Session& session, Args args) {
+  if (args.size() < 2 || args.back() != "accept-loss") return parse(session, args);
+  args = args.first(args.size() - 1);
+  if (args.back() != "force" && args.back() != "commit") return std::unexpected(Refusal::usage());
+  Parsed parsed = parse(session, args);
+  if (parsed) parsed->args["accepts_loss"] = true;
+  return parsed;
+}
+
 bool confirm_remove(Session& session, std::string_view action) {
   if (action == "start")
     return session.confirm(
@@ -277,15 +288,15 @@ std::span<const Command> volume_brick_commands() {
        .show = show_add_brick},
       {.words = "volume remove-brick",
        .usage = pattern::volume_remove_brick,
-       .parse = parse_remove_brick,
+       .parse = with_consent<parse_remove_brick>,
        .show = show_remove_brick},
       {.words = "volume replace-brick",
        .usage = pattern::volume_replace_brick,
-       .parse = parse_replace_brick,
+       .parse = with_consent<parse_replace_brick>,
        .show = show_replace_brick},
       {.words = "volume reset-brick",
        .usage = pattern::volume_reset_brick,
-       .parse = parse_reset_brick,
+       .parse = with_consent<parse_reset_brick>,
        .show = show_reset_brick},
       {.words = "volume rebalance",
        .usage = pattern::volume_rebalance,

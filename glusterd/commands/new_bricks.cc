@@ -10,6 +10,7 @@
 
 #include "glusterd/commands/checks/brick_rules.h"
 #include "glusterd/services/brick_directory.h"
+#include "glusterd/services/recovery/former_brick.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/state_text.h"
 
@@ -20,6 +21,10 @@ Outcome<std::uint32_t> count_of(const Fields& fields, const char* name) {
   if (count < 0 || count > count_max)
     return refuse(fmt::format("{} {} is out of range", name, count));
   return static_cast<std::uint32_t>(count);
+}
+
+LossConsent consent_in(const nlohmann::json& request) {
+  return flag_in(request, "accepts_loss") ? LossConsent::given : LossConsent::withheld;
 }
 
 Outcome<Brick> parse_brick(const std::string& text) {
@@ -114,11 +119,12 @@ namespace {
 
 /// Makes the peers prepare and claim their directories, and copies the properties that they report.
 Outcome<Void> claim_remote_directories(Services& services, const Volume& volume,
-                                       std::vector<Brick>& bricks, bool force) {
+                                       std::vector<Brick>& bricks, Claim claim) {
   TRY(const std::vector<nlohmann::json> answers,
       services.bricks.run_on_peers(
           brick_action::claim, Volume{.name = "", .id = volume.id, .xattr_form = volume.xattr_form},
-          bricks, {{"force", force}}));
+          bricks,
+          {{"force", claim.force}, {"renews", claim.renews}, {"replaces", claim.replaces}}));
   std::size_t taken = 0;
   for (const nlohmann::json& answer : answers) {
     for (const nlohmann::json& text : list_in(answer, "bricks")) {
@@ -141,15 +147,22 @@ Outcome<Void> claim_remote_directories(Services& services, const Volume& volume,
 }  // namespace
 
 Outcome<Void> claim_directories(Services& services, const Volume& volume,
-                                std::vector<Brick>& bricks, bool force) {
+                                std::vector<Brick>& bricks, Claim claim) {
   const std::string& directory = services.settings.working_directory;
   const auto is_local = [&](const Brick& brick) { return services.bricks.is_local(brick); };
   for (Brick& brick : bricks | std::views::filter(is_local))
-    TRY_VOID(offload([&] { return prepare_brick(brick, volume.xattr_form, directory, force); }));
-  for (const Brick& brick : bricks | std::views::filter(is_local))
     TRY_VOID(
-        offload([&] { return claim_brick_directory(brick, volume.id, volume.xattr_form, force); }));
-  return claim_remote_directories(services, volume, bricks, force);
+        offload([&] { return prepare_brick(brick, volume.xattr_form, directory, claim.force); }));
+  for (const Brick& brick : bricks | std::views::filter(is_local))
+    if (claim.renews)
+      TRY_VOID(
+          or_refuse(offload([&] { return renew_drained_brick(brick.path, volume.xattr_form); })));
+  for (const Brick& brick : bricks | std::views::filter(is_local))
+    TRY_VOID(offload(
+        [&] { return claim_brick_directory(brick, volume.id, volume.xattr_form, claim.force); }));
+  for (const Brick& brick : bricks | std::views::filter(is_local))
+    if (claim.replaces) TRY_VOID(or_refuse(offload([&] { return doubt_leases(brick.path); })));
+  return claim_remote_directories(services, volume, bricks, claim);
 }
 
 }  // namespace ashlar::glusterd

@@ -1,6 +1,7 @@
 // Preparation of new bricks, shared by volume create, add-brick, replace-brick and reset-brick.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -36,21 +37,32 @@ nlohmann::json with_warning(nlohmann::json done, const std::string& text);
 /// Whether the brick's directory has a volume id. False if its node is not connected. Suspends.
 bool is_claimed(Services& services, const Brick& brick);
 
+/// The member names are those of the remote brick operation.
+struct Claim {
+  /// Also accept directories of another volume, mount points and the root file system.
+  bool force = false;
+  bool renews = false;    ///< The bricks join a volume, so a drained one is emptied.
+  bool replaces = false;  ///< They take the place of others, whose leases may still be running.
+};
+
 /// Validates the directories on their nodes, creates missing ones, fills in their properties, and
 /// sets the volume's id on them, in the volume's form. Suspends.
-/// force  also accept directories of another volume, mount points and the root file system
 Outcome<Void> claim_directories(Services& services, const Volume& volume,
-                                std::vector<Brick>& bricks, bool force);
+                                std::vector<Brick>& bricks, Claim claim);
 
 /// The directories on this node that a rollback must not release: the bricks of `volume`, and the
 /// bricks and spares that it has now. Another node may have committed a command meanwhile.
 std::vector<Brick> directories_in_use(const Services& services, const Volume& volume);
 
+/// Whether the administrator has ended the command with `accept-loss`.
+enum class LossConsent : std::uint8_t { withheld, given };
+LossConsent consent_in(const nlohmann::json& request);
+
 /// Replaces the source brick by the empty directory `command.target` and starts healing it. The
 /// caller has previewed the command. Suspends.
 /// to_commit  returns the command that commits the replacement, once `command.target` is filled in
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
-                           const std::function<Command()>& to_commit);
+                           const std::function<Command()>& to_commit, LossConsent consent);
 
 /// Runs `change`, which claims directories for new bricks and commits a command, under the
 /// CreationJournal. If it fails, the directories are released on all nodes. If its outcome is

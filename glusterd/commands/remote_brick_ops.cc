@@ -36,12 +36,14 @@ Outcome<RemoteBrickOp> parse_remote_brick_op(const Json& args) {
   return remote_op;
 }
 
-Outcome<Json> claim(Services& services, RemoteBrickOp& remote_op) {
+Outcome<Json> claim(Services& services, RemoteBrickOp& remote_op, const Json& args) {
+  const Claim how{.force = remote_op.force,
+                  .renews = flag_in(args, "renews"),
+                  .replaces = flag_in(args, "replaces")};
   const Gfid id = remote_op.volume.id;
   CreationJournal& journal = services.journal;
   TRY_VOID(or_refuse(offload([&] { return journal.begin(id, remote_op.bricks); })));
-  if (const auto claimed =
-          claim_directories(services, remote_op.volume, remote_op.bricks, remote_op.force);
+  if (const auto claimed = claim_directories(services, remote_op.volume, remote_op.bricks, how);
       !claimed) {
     const std::vector<Brick> own = directories_in_use(services, remote_op.volume);
     offload([&] { journal.undo(id, remote_op.bricks, own); });
@@ -64,7 +66,7 @@ Outcome<Json> ask(Services& services, const RemoteBrickOp& remote_op, const Json
 Outcome<Json> execute(Services& services, RemoteBrickOp& remote_op, const Json& args) {
   const Volume& volume = remote_op.volume;
   const Brick& first = remote_op.bricks.front();
-  if (remote_op.action == brick_action::claim) return claim(services, remote_op);
+  if (remote_op.action == brick_action::claim) return claim(services, remote_op, args);
   if (remote_op.action == brick_action::ask) return ask(services, remote_op, args);
   if (remote_op.action == brick_action::is_online)
     return Json{{"is_online", services.bricks.is_online(volume.name, first)}};

@@ -10,7 +10,8 @@
 
 namespace ashlar::glusterd {
 
-Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBricks& command) {
+Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBricks& command,
+                                            LossConsent consent) {
   TRY(const Volume volume, volume_named(services, command.volume));
   const auto is_leaving = [&](const Brick& brick) {
     return std::ranges::count(command.bricks, brick_name(brick)) > 0;
@@ -20,6 +21,7 @@ Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBric
   if (std::ranges::none_of(brick_sets(volume), leaves_whole)) {
     TRY(const LossWarning loss,
         check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+    TRY_VOID(check_loss_is_accepted(loss, consent));
     TRY(const ClusterState next, services.cluster.preview(command));
     TRY_VOID(check_deleted_files(services.bricks, volume, next.find(command.volume)->volume));
     warning = loss.text;
@@ -31,7 +33,7 @@ Outcome<std::string> prepare_forced_removal(Services& services, const RemoveBric
 
 Outcome<Void> commit_without_late_changes(Services& services, const Volume& volume,
                                           const std::vector<Brick>& gone,
-                                          const RemoveBricks& command) {
+                                          const RemoveBricks& command, LossConsent consent) {
   const auto is_leaving = [&](const Brick& brick) {
     return std::ranges::count(gone, brick.id, &Brick::id) > 0;
   };
@@ -53,7 +55,9 @@ Outcome<Void> commit_without_late_changes(Services& services, const Volume& volu
   Outcome<Void> outcome = [&]() -> Outcome<Void> {
     if (removes_replicas) {
       services.bricks.stop(volume, stopped);
-      TRY_VOID(check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+      TRY(const LossWarning loss,
+          check_may_give_up(services.bricks, volume, is_leaving, Occasion::command));
+      TRY_VOID(check_loss_is_accepted(loss, consent));
     }
     TRY_VOID(services.cluster.commit(command));
     return Void{};

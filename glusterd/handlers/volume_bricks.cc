@@ -127,12 +127,13 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   if (is_raise)
     TRY_VOID(check_deleted_files(services.bricks, before, next.find(command.volume)->volume));
   TRY(const FileImport files,
-      check_existing_files(services.bricks, next.find(command.volume)->volume, command.bricks));
+      check_existing_files(services.bricks, next.find(command.volume)->volume, command.bricks,
+                           BrickArrival::joining));
   const std::vector<std::string> arguments = grow_arguments(services, command.volume);
   services.rebalances.class_runs.stop(command.volume);
   services.hooks.before("add-brick", arguments);
   const auto grow = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before, command.bricks, force));
+    TRY_VOID(claim_directories(services, before, command.bricks, {.force = force, .renews = true}));
     if (is_raise) {
       TRY_VOID(set_dirty(services, before, command.bricks));
       TRY_VOID(blame_new_replicas(services, next.find(command.volume)->volume, command.bricks));
@@ -183,19 +184,23 @@ Outcome<LossWarning> check_may_be_emptied(Services& services, const Volume& volu
 }
 
 /// Calls put_in_place(), and returns all warnings about `loss`, that of check_may_be_emptied().
-Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, LossWarning loss) {
+Outcome<std::string> give_up_source(Services& services, ReplaceBrick& command, LossWarning loss,
+                                    LossConsent consent) {
+  TRY_VOID(check_loss_is_accepted(loss, consent));
   TRY(const ClusterState next, services.cluster.preview(command));
   const Volume& after = next.find(command.volume)->volume;
   // A brick without redundancy is restored from a backup, which shares directories with the others.
   if (geometry_of(after, *find_brick(after, brick_name(command.target))).is_redundant())
     TRY_VOID(check_existing_files(services.bricks, after, {command.target},
-                                  brick_name(command.target) == command.source));
+                                  brick_name(command.target) == command.source
+                                      ? BrickArrival::reset
+                                      : BrickArrival::joining));
   if (loss.is_evident) {
     TRY(const std::string sessions, record_loss_of_files(services, command.volume));
     if (!sessions.empty()) loss.text += "; " + sessions;
   }
   TRY_VOID(services.cluster.preview(command));  // the checks have suspended
-  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }));
+  TRY_VOID(put_in_place(services, command, [&] { return Command(command); }, consent));
   return loss.text;
 }
 
@@ -315,7 +320,7 @@ Outcome<Json> replace(Services& services, const Fields& fields) {
   TRY_VOID(check_has_source(services, before, brick_name(old)));
   TRY_VOID(check_can_be_stopped(services, before, old));
   TRY(const LossWarning loss, check_may_be_emptied(services, before, old));
-  TRY(const std::string warning, give_up_source(services, command, loss));
+  TRY(const std::string warning, give_up_source(services, command, loss, consent_in(fields.all())));
   return with_warning(replaced_with(services, "replace-brick commit force", old, command.target),
                       warning);
 }
@@ -340,7 +345,7 @@ Outcome<Void> check_is_stopped(Services& services, const Volume& volume, const B
 }
 
 Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volume& volume,
-                           const Brick& old, bool force) {
+                           const Brick& old, bool force, LossConsent consent) {
   TRY(const Brick brick, on_current_node(services, old));
   TRY_VOID(check_is_stopped(services, volume, brick));
   // This comes first, because the next refusal recommends `force`.
@@ -360,14 +365,14 @@ Outcome<Json> reset_commit(Services& services, ReplaceBrick& command, const Volu
   TRY_VOID(check_has_source(services, volume, command.source));
   // A brick that has crashed must not be restarted on the new disk before it is marked for heal.
   services.bricks.stop(volume, {brick});
-  TRY(const std::string warning, give_up_source(services, command, loss));
+  TRY(const std::string warning, give_up_source(services, command, loss, consent));
   const char* operation = force ? "reset-brick commit force" : "reset-brick commit";
   return with_warning(replaced_with(services, operation, old, command.target), warning);
 }
 
 /// Gives the brick another name of its node. If it still has its files, no copy is given up.
 Outcome<Json> reset_to_host(Services& services, const Volume& before, const Brick& old,
-                            const std::string& host, bool force) {
+                            const std::string& host, bool force, LossConsent consent) {
   TRY_VOID(check_connected(services, services.pool.find(old.node)));
   TRY_VOID(check_is_stopped(services, before, old));
   const RenameHost rename{.node = old.node, .from = old.host, .to = host, .path = old.path};
@@ -385,7 +390,7 @@ Outcome<Json> reset_to_host(Services& services, const Volume& before, const Bric
   ReplaceBrick command;
   command.volume = after.name;
   command.source = brick_name(brick);
-  Outcome<Json> done = reset_commit(services, command, after, brick, force);
+  Outcome<Json> done = reset_commit(services, command, after, brick, force, consent);
   if (!done)
     done.error().text = fmt::format("the brick is now called {}, but has not been reset: {}",
                                     command.source, done.error().text);
@@ -408,11 +413,13 @@ Outcome<Json> reset_brick(Services& services, const Fields& fields) {
         fmt::format("brick: {} does not exist in volume: {}", command.source, volume.name));
   }
   if (action != "start") {
+    const LossConsent consent = consent_in(fields.all());
     if (target == command.source)
-      return reset_commit(services, command, volume, *found, action == "commit force");
+      return reset_commit(services, command, volume, *found, action == "commit force", consent);
     TRY(const Brick renamed, parse_brick(target));
     if (renamed.path == found->path && node_of_host(services, renamed.host) == found->node)
-      return reset_to_host(services, volume, *found, renamed.host, action == "commit force");
+      return reset_to_host(services, volume, *found, renamed.host, action == "commit force",
+                           consent);
     return refuse(
         "When destination brick is new, please use gluster volume replace-brick "
         "<volname> <src-brick> <dst-brick> commit force");
@@ -432,7 +439,7 @@ Outcome<Json> numberless(Services& services, const Fields& fields) {
 }  // namespace
 
 Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
-                           const std::function<Command()>& to_commit) {
+                           const std::function<Command()>& to_commit, LossConsent consent) {
   TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
   const Volume before = record_before->volume;
   const Brick source = *find_brick(before, command.source);
@@ -441,13 +448,19 @@ Outcome<Void> put_in_place(Services& services, ReplaceBrick& command,
   std::vector<Brick> target = {command.target};
   TRY_VOID(check_bricks_encrypted(services, before, target));
   const auto exchange = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, before, target, true));
+    TRY_VOID(claim_directories(services, before, target,
+                               {.force = true,
+                                .renews = brick_name(command.target) != command.source,
+                                .replaces = geometry_of(before, source).is_redundant()}));
     command.target = target.front();
     // Stop the old brick first. It has the same client name as the new one, so self-heal would
     // clear the blame as long as it can reach the old brick.
     services.bricks.stop(before, {source});
     // Another brick may have missed a change since the caller has checked the set.
-    if (was_online) TRY_VOID(check_may_be_emptied(services, before, source));
+    if (was_online) {
+      TRY(const LossWarning loss, check_may_be_emptied(services, before, source));
+      TRY_VOID(check_loss_is_accepted(loss, consent));
+    }
     if (is_replicated) {
       TRY_VOID(set_dirty(services, before, target));
       TRY(const ClusterState next, services.cluster.preview(to_commit()));

@@ -60,7 +60,7 @@ Outcome<CreateVolume> read_request(Services& services, const Fields& fields) {
 Outcome<Void> make_volume(Services& services, CreateVolume& command, bool force,
                           const FileImport& files) {
   services.hooks.before("create", {"--volname=" + command.volume.name});
-  TRY_VOID(claim_directories(services, command.volume, command.volume.bricks, force));
+  TRY_VOID(claim_directories(services, command.volume, command.volume.bricks, {.force = force}));
   if (!files.empty_replicas.empty()) {
     TRY(const ClusterState next, services.cluster.preview(command));
     TRY_VOID(
@@ -88,7 +88,7 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY_VOID(services.graph_check.check(next.find(command.volume.name)->volume));
   TRY(const FileImport files,
       check_existing_files(services.bricks, next.find(command.volume.name)->volume,
-                           command.volume.bricks));
+                           command.volume.bricks, BrickArrival::founding));
   if (!files.needs_user_form.empty()) {
     command.volume.xattr_form = XattrForm::user;
     TRY_VOID(check_pool_version(services.cluster.state(), command));

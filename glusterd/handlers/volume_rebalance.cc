@@ -115,7 +115,7 @@ Outcome<Void> check_root_keeps_redundancy(Services& services, const Volume& volu
       volume.name));
 }
 
-Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
+Outcome<Void> take_out(Services& services, const RemoveBricks& command, LossConsent consent) {
   TRY_VOID(services.cluster.preview(command));  // another node may have changed the bricks
   TRY(const VolumeRecord* record_before, services.cluster.state().get(command.volume));
   const Volume before = record_before->volume;
@@ -123,7 +123,7 @@ Outcome<Void> take_out(Services& services, const RemoveBricks& command) {
   services.hooks.before("remove-brick", {"--volname=" + command.volume});
   std::vector<Brick> gone;
   for (const std::string& name : command.bricks) gone.push_back(*find_brick(before, name));
-  TRY_VOID(commit_without_late_changes(services, before, gone, command));
+  TRY_VOID(commit_without_late_changes(services, before, gone, command, consent));
   services.bricks.stop(before, gone);
   services.hooks.after("remove-brick", {"--volname=" + command.volume});
   return Void{};
@@ -266,7 +266,7 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
         fmt::format("these bricks contain bricks of the clone {} in .glusterfs/clones. Delete the "
                     "clone or move its bricks first, or use 'force' and keep the directories",
                     clones.front()));
-  TRY_VOID(take_out(services, command));
+  TRY_VOID(take_out(services, command, LossConsent::withheld));
   services.rebalances.forget(volume.name);
   // The CLI prints GlusterFS's advice to copy files that remain on the bricks.
   return Json{{"warning",
@@ -274,14 +274,14 @@ Outcome<Json> commit_removal(Services& services, const Volume& volume,
                "so copy it only into a new directory"}};
 }
 
-Outcome<Json> force_removal(Services& services, RemoveBricks command) {
+Outcome<Json> force_removal(Services& services, RemoveBricks command, LossConsent consent) {
   TRY_VOID(check_removal(services, command));
   const ClusterState& state = services.cluster.state();
   TRY(const VolumeRecord* record, state.get(command.volume));
   command.partners = partners_of(state, record->volume, command.bricks);
-  TRY(const std::string loss, prepare_forced_removal(services, command));
+  TRY(const std::string loss, prepare_forced_removal(services, command, consent));
   services.rebalances.stop(command.volume);
-  TRY_VOID(take_out(services, command));
+  TRY_VOID(take_out(services, command, consent));
   services.rebalances.forget(command.volume);
   // Bricks that an earlier task decommissioned, and that this command does not name, return to
   // service.
@@ -328,9 +328,10 @@ Outcome<Json> remove_brick(Services& services, const Fields& fields) {
     return remove_thin_arbiter(services, volume, command, action);
   if (action == "status" || action == "stop")
     return watch_removal(services, volume, command, action == "stop");
-  TRY(Json reply, action == "start"    ? start_removal(services, volume, command)
-                  : action == "commit" ? commit_removal(services, volume, command)
-                                       : force_removal(services, command));
+  TRY(Json reply, action == "start" ? start_removal(services, volume, command)
+                  : action == "commit"
+                      ? commit_removal(services, volume, command)
+                      : force_removal(services, command, consent_in(fields.all())));
   const std::string copies =
       stored_copies_warning(services.cluster.state(), leaving_bricks(volume, command));
   return with_warning(with_warning(std::move(reply), copies),

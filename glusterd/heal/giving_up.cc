@@ -11,8 +11,11 @@
 #include "glusterd/heal/set_survey.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
 #include "glusterd/state/write_quorum.h"
+#include "protocol/cluster/lead.h"
+#include "volfiles/has_lead.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -113,8 +116,7 @@ class SetVerdict {
                        causes);
   }
 
-  /// Whether heal can still use the copy. A node that is down may be gone for good, and the syntax
-  /// of replace-brick has no word with which the administrator could say so. Suspends.
+  /// Whether heal can still use the copy. A node that is down may be gone for good. Suspends.
   bool is_available(const SurveyedCopy& copy) const {
     if (copy.state == CopyState::unknown) return bricks_.is_online(volume_.name, copy.brick);
     if (copy.state == CopyState::unreachable) return bricks_.is_in_maintenance(copy.brick);
@@ -185,6 +187,28 @@ class SetVerdict {
     return Void{};
   }
 
+  /// Whether a leaving copy that cannot be read is worth waiting for: its node is down, or a copy
+  /// that stays has missed changes. After a power loss, copies can differ for that reason alone,
+  /// and a dead disk must be replaced before they can be compared. Suspends.
+  /// is_proven  the copies that stay do not suffice for some object
+  bool needs_consent(bool is_proven) const {
+    const bool is_node_down = std::ranges::any_of(survey_.copies, [](const SurveyedCopy& copy) {
+      return copy.is_leaving && copy.state == CopyState::unreachable;
+    });
+    const bool is_pair = has_lead(volume_, geometry_of(volume_, survey_.copies.front().brick));
+    return std::ranges::any_of(survey_.copies, [&](const SurveyedCopy& copy) {
+      if (copy.is_leaving) return false;
+      if (copy.is_unverified) return is_node_down;
+      if (is_proven && (copy.is_stale || copy.has_damage)) return true;
+      if (!is_pair) return is_node_down;
+      // Only the brick itself knows whether its partner may have gone on without it.
+      const Result<nlohmann::json> standing =
+          bricks_.ask(volume_, {copy.brick}, msg::brick_status, {{"what", "lead"}}).front();
+      return !standing || number_in(*standing, std::string(lead::is_waiting.text)) != 0;
+    });
+  }
+
+  /// Suspends.
   LossWarning unchecked_warning() const {
     const std::string causes = shortcomings(survey_);
     return {.text = fmt::format(
@@ -192,10 +216,12 @@ class SetVerdict {
                 "{}. Keep the old disk until you have checked your files",
                 leaving_names(),
                 causes.empty() ? "the volume's quorum lets clients write without the other bricks"
-                               : causes)};
+                               : causes),
+            .needs_consent = needs_consent(false)};
   }
 
   Outcome<LossWarning> judge_command() {
+    const bool is_proven = !survey_.at_risk.empty() || !survey_.has_read_leaving;
     if (survey_.at_risk.empty() && survey_.has_read_leaving) {
       if (!may_hide_changes()) return LossWarning{};
       if (survey_.awaiting_heal.empty()) return unchecked_warning();
@@ -217,7 +243,8 @@ class SetVerdict {
                             "volume heal {} info'",
                             leaving_names(), survey_.at_risk.empty() ? "heal was pending" : risk(),
                             volume_.name),
-          .is_evident = true};
+          .is_evident = true,
+          .needs_consent = needs_consent(is_proven)};
     return refuse(fmt::format(
         "the other bricks cannot do without {} yet: {}. {}", leaving_names(),
         survey_.at_risk.empty() ? "its heal index has too many entries to check" : risk(),
@@ -232,7 +259,7 @@ class SetVerdict {
     return fmt::format(
         "{1} 'gluster volume heal {0}{2}', and repeat this command when 'gluster volume heal {0} "
         "info' no longer lists them. If the brick's disk is beyond repair, end the brick's process "
-        "and unmount the disk first; what only that disk has is then lost",
+        "and unmount the disk first, and append 'accept-loss' to give up what only that disk has",
         volume_.name, are_all_online ? "Run" : "Start the bricks of the set that are offline, run",
         is_self_heal_enabled(volume_) ? "" : " enable");
   }
@@ -277,6 +304,14 @@ Outcome<Void> check_pool_can_survey(const ClusterState& state) {
       older));
 }
 
+Outcome<Void> check_loss_is_accepted(const LossWarning& loss, LossConsent consent) {
+  if (!loss.needs_consent || consent == LossConsent::given) return Void{};
+  return refuse(fmt::format(
+      "{}. If the node or the disk can come back, start the brick and wait for heal. If it is lost "
+      "for good, append 'accept-loss' to this command",
+      loss.text));
+}
+
 Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
                                        const BrickFilter& is_leaving, Occasion occasion,
                                        const Snapshot* snapshot) {
@@ -291,6 +326,7 @@ Outcome<LossWarning> check_may_give_up(Bricks& bricks, const Volume& volume,
     TRY(const LossWarning warning, std::move(verdict));
     all.text += (all.text.empty() || warning.text.empty() ? "" : ". ") + warning.text;
     all.is_evident = all.is_evident || warning.is_evident;
+    all.needs_consent = all.needs_consent || warning.needs_consent;
   }
   return all;
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "glusterd/commands/new_bricks.h"
 #include "glusterd/services/bricks.h"
 #include "glusterd/state/snapshot_bricks.h"
 
@@ -14,7 +15,7 @@ namespace ashlar::glusterd {
 /// Why copies are to be given up, which decides how much the other copies must have.
 enum class Occasion : std::uint8_t {
   /// An administrator gives up bricks. Each file must keep enough good copies, unless the bricks
-  /// are already lost, so that keeping them would save nothing.
+  /// cannot be read; see check_loss_is_accepted().
   command,
   /// A spare replaces a brick without anyone looking, so all others must be current and sound.
   spare,
@@ -29,7 +30,13 @@ struct LossWarning {
   std::string text = {};  ///< Empty if the other bricks certainly have every change.
   /// The other bricks show which files are at risk. Otherwise they merely cannot rule a loss out.
   bool is_evident = false;
+  /// The bricks may have the only current copy of a file, and may still return.
+  bool needs_consent = false;
 };
+
+/// Every command that gives up bricks calls this with the result of check_may_give_up().
+/// errors  the warning, and the ways to go on
+Outcome<Void> check_loss_is_accepted(const LossWarning& loss, LossConsent consent);
 
 /// A spare and a capture need the heal state of every other brick, which an old node cannot read.
 /// errors  names the nodes that must be upgraded

@@ -13,7 +13,9 @@
 #include "core/report.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_encryption.h"
+#include "glusterd/services/disk_watch.h"
 #include "glusterd/services/process.h"
+#include "glusterd/services/recovery/former_brick.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/pool_version.h"
 #include "protocol/cluster/generation.h"
@@ -215,6 +217,8 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   }
   TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
+  if (offload([&] { return is_unverified_brick(brick.path, false); }))
+    TRY_VOID(or_refuse(offload([&] { return doubt_leases(brick.path); })));
   TRY_VOID(exits_.prepare_start(brick.path));
   own_names_.publish_changes();
   std::vector<PortLease> leases;

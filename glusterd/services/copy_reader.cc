@@ -24,6 +24,7 @@
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_watch.h"
+#include "glusterd/services/recovery/former_brick.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/bitrot.h"
@@ -55,6 +56,7 @@ class StoredCopy {
   Result<Json> answer(const Json& args) {
     const std::string question = text_in(args, "question");
     if (question == copy_question::contents) return contents(args);
+    if (question == copy_question::former) return former_use();
     const Result<BrickXattrs> xattrs = BrickXattrs::of_root(root_);
     std::string obstacle = missing_privileges(root_);
     if (!xattrs && is_of_unknown_form(xattrs.error())) obstacle = xattrs.error().detail;
@@ -125,6 +127,17 @@ class StoredCopy {
          {"has_gfids", found.has_gfids},
          {"has_user_form", read_xattr_form(root_).value_or(std::nullopt) == XattrForm::user},
          {"lacks_sys_admin", !may_use_trusted_xattrs()}});
+    return answer;
+  }
+
+  Result<Json> former_use() {
+    TRY(const FormerBrick brick, survey_former_brick(root_, objects_read_));
+    Json answer = answer_with(CopyState::present);
+    answer.update({{"is_drained", brick.is_drained},
+                   {"has_fragments", brick.has_fragments},
+                   {"range", brick.range},
+                   {"names", brick.names},
+                   {"files", brick.files}});
     return answer;
   }
 

@@ -50,6 +50,8 @@ inline constexpr const char* deleted = "deleted";
 /// DirectoryContents. It gives a page of the names, and with `among` only those in that list.
 inline constexpr const char* contents = "contents";
 inline constexpr std::size_t contents_page = 10'000;
+/// For a directory whose contents have gfids. Answers the members of FormerBrick.
+inline constexpr const char* former = "former";
 }  // namespace copy_question
 
 nlohmann::json answer_with(CopyState state);

@@ -31,7 +31,7 @@ Outcome<Json> add_spare(Services& services, const Fields& fields) {
         fmt::format("{} has files, or has been a brick; give a new, empty directory", name));
   TRY_VOID(check_bricks_encrypted(services, volume, bricks));
   const auto reserve = [&]() -> Outcome<Void> {
-    TRY_VOID(claim_directories(services, volume, bricks, force));
+    TRY_VOID(claim_directories(services, volume, bricks, {.force = force}));
     command.brick = bricks.front();
     TRY_VOID(services.cluster.commit(command));
     return Void{};
@@ -87,7 +87,8 @@ Outcome<Json> use_spare(Services& services, const Fields& fields) {
   TRY_VOID(services.cluster.preview(command));
   TRY_VOID(check_only_loss(services, volume, *find_brick(volume, command.replace.source)));
   TRY_VOID(services.cluster.preview(command));
-  TRY_VOID(put_in_place(services, command.replace, [&] { return Command(command); }));
+  TRY_VOID(put_in_place(
+      services, command.replace, [&] { return Command(command); }, LossConsent::withheld));
   return Json::object();
 }
 

@@ -56,6 +56,12 @@ def replace_words(volume, index=0):
     return ("volume", "replace-brick", volume.name, old, old + "-new", "commit", "force")
 
 
+def accept_loss(node, *words):
+    """Runs a command that must be refused without `accept-loss`, and returns its warning."""
+    assert "append 'accept-loss'" in refusal(node, *words)
+    return node.gluster(*words, "accept-loss").stderr
+
+
 def destroy(volume, index=0):
     lose_brick(volume, index)
     shutil.rmtree(volume.bricks[index])
@@ -152,7 +158,7 @@ def test_a_lower_replica_count_reports_the_brick_that_it_could_not_check(box):
     first = volume.brick_name(0)
     fall_behind(volume)
     destroy(volume)
-    warning = volume.node.gluster("volume", "remove-brick", volume.name, "replica", "1", first, "force").stderr
+    warning = accept_loss(volume.node, "volume", "remove-brick", volume.name, "replica", "1", first, "force")
     assert f"could not check {first}" in warning, warning
 
 
@@ -163,6 +169,17 @@ def reset_brick_warns_before_the_disk_is_exchanged(box, kind):
     destroy(volume)
     warning = volume.node.gluster("volume", "reset-brick", volume.name, volume.brick_name(0), "start").stderr
     assert "Keep the old disk" in warning and volume.brick_name(1) in warning, warning
+    accept_loss(volume.node, "volume", "reset-brick", volume.name, volume.brick_name(0), volume.brick_name(0), "commit")
+
+
+def test_the_partner_of_a_current_replica_is_replaced_without_a_further_word(box):
+    volume = create(box, "replica2")
+    fall_behind(volume)
+    heal(volume)
+    destroy(volume)
+    volume.node.gluster(*replace_words(volume))
+    heal(volume)
+    assert_complete(volume)
 
 
 def test_an_arbiter_is_no_source_for_a_new_brick(box):
@@ -177,7 +194,7 @@ def test_a_dead_disk_can_be_replaced_and_its_files_give_errors(box):
     node = volume.node
     fall_behind(volume)
     destroy(volume)
-    assert "/dir/overwritten" in node.gluster(*replace_words(volume)).stderr
+    assert "/dir/overwritten" in accept_loss(node, *replace_words(volume))
     node.gluster("volume", "heal", volume.name, "enable")
 
     def are_all_listed():
@@ -254,7 +271,7 @@ def test_bricks_on_other_nodes_are_examined(box):
     assert "cannot do without" in refusal(node, *words)
     wait_for("the end of maintenance",
              lambda: node.gluster("peer", "maintenance", nodes[1].address, "off", check=False).returncode == 0)
-    assert "Keep the old disk" in node.gluster(*words).stderr
+    assert "Keep the old disk" in accept_loss(node, *words)
 
 
 @for_kinds("replica2", "disperse", is_slow=True)

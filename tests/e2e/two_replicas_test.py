@@ -182,7 +182,7 @@ def test_a_replaced_brick_ends_the_wait(box):
     old = pair.bricks[0].brick_name()
     shutil.rmtree(pair.bricks[0].brick)
     pair.bricks[0] = pair.volume = Volume(pair.nodes[0], "vol", box.new_store(kind="dir") / "brick")
-    pair.gluster("volume", "replace-brick", "vol", old, pair.volume.brick_name(), "commit", "force")
+    pair.gluster("volume", "replace-brick", "vol", old, pair.volume.brick_name(), "commit", "force", "accept-loss")
     pair.await_both()
     pair.bricks[1].kill_brick()
     wait_for("the file", lambda: pair.read() == "old")

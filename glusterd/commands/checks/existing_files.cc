@@ -16,7 +16,8 @@ namespace ashlar::glusterd {
 namespace {
 
 using Json = nlohmann::json;
-/// The answers to copy_question::contents for the new bricks, by brick_name().
+/// The answers to copy_question::contents for the new bricks, by brick_name(). Those of former
+/// bricks have the answer to copy_question::former in the member `former`.
 using NewDirectories = std::map<std::string, Json>;
 
 /// A former brick cannot be recognized once its xattrs are gone, so the advice must be harmless for
@@ -29,66 +30,135 @@ std::unexpected<CommandError> refuse_files(const Brick& brick, std::string_view 
       brick_name(brick), reason));
 }
 
-/// The other bricks record missed changes only for the members of their set.
+/// The volume has gone on without the brick, and nothing has recorded what the brick has missed.
 std::unexpected<CommandError> refuse_former_brick(const Brick& brick, const std::string& use) {
   return refuse(fmt::format(
-      "brick {} has files from its earlier use {}, and self-heal cannot tell which of them are "
-      "outdated. Give a new, empty directory, which self-heal fills. Do not copy the old files to "
-      "the volume, because they may be outdated or incomplete. A rebuilt server keeps its bricks "
-      "only if they stay in the volume and you run 'gluster peer replace'",
+      "brick {} has files from its earlier use {}, and nothing shows which of them are outdated or "
+      "have been deleted. Give a new, empty directory. Do not copy the old files to the volume, "
+      "because they may be outdated or incomplete; to read them, create another volume from their "
+      "bricks. A rebuilt server keeps its bricks only if they stay in the volume and you run "
+      "'gluster peer replace'",
       brick_name(brick), use));
 }
 
 /// Suspends.
 Outcome<Json> ask_for_contents(Bricks& bricks, const Brick& brick, Json args = Json::object()) {
-  args["question"] = copy_question::contents;
+  args.emplace("question", copy_question::contents);
   Json answer = bricks.read_copy(brick, args);
   if (state_in(answer) != CopyState::unreachable && !answer.contains("failure")) return answer;
   return refuse(fmt::format("cannot list the directory of brick {}: {}", brick_name(brick),
                             answer.value("failure", "its node does not answer")));
 }
 
-/// Returns the brick of the set whose files are to be taken in, or null if there is none.
+/// A drained brick that joins a volume counts as empty, because its claim empties it. Suspends.
+Outcome<Json> examine_new_brick(Bricks& bricks, const Brick& brick, BrickArrival arrival) {
+  TRY(Json contents, ask_for_contents(bricks, brick));
+  if (!flag_in(contents, "has_gfids") || arrival == BrickArrival::reset) return contents;
+  TRY(Json former, ask_for_contents(bricks, brick, {{"question", copy_question::former}}));
+  if (arrival == BrickArrival::joining && flag_in(former, "is_drained"))
+    contents["names"] = Json::array();
+  else
+    contents["former"] = std::move(former);
+  return contents;
+}
+
+bool has_entries(const Json& contents) { return !list_in(contents, "names").empty(); }
+
+/// A new volume has no record of what its bricks lack, so the former bricks of a set must have been
+/// a set before, and replicas must be equal.
+Outcome<Void> check_former_set(const Volume& volume, const Brick& first, const Brick& other,
+                               const NewDirectories& directories) {
+  const Json &ours = directories.at(brick_name(first)), &theirs = directories.at(brick_name(other));
+  const auto differs = [&](const char* key) {
+    return object_in(ours, "former").value(key, Json()) !=
+           object_in(theirs, "former").value(key, Json());
+  };
+  const bool is_dispersed = geometry_of(volume, first).type == VolumeType::disperse;
+  if (is_dispersed ? !differs("range") && !differs("has_fragments")
+                   : !differs("names") && (is_arbiter(volume, other) || !differs("files")))
+    return Void{};
+  return refuse(fmt::format(
+      "the former bricks {} and {} have different files, so they cannot be in one set. Give the "
+      "bricks in their old order{}",
+      brick_name(first), brick_name(other),
+      is_dispersed ? ""
+                   : ". If one of them is outdated, give a new, empty directory in its place"));
+}
+
+/// Whether the files in the directory suit the place of the brick in a new set.
+Outcome<Void> check_kind_of_files(const Volume& volume, const Brick& brick, const Json& contents,
+                                  bool is_first) {
+  const bool is_dispersed = geometry_of(volume, brick).type == VolumeType::disperse;
+  const Json former = object_in(contents, "former");
+  if (!flag_in(contents, "has_gfids") && (is_dispersed || volume.stripe > 1))
+    return refuse_files(brick, "a brick of this volume type stores only parts of files");
+  if (former.value("has_fragments", is_dispersed) != is_dispersed)
+    return refuse_files(brick, is_dispersed ? "it has whole files instead of fragments"
+                                            : "it has the fragments of a dispersed volume");
+  if (is_first && is_arbiter(volume, brick))
+    return refuse_files(brick, "an arbiter stores no data");
+  return Void{};
+}
+
+/// Returns the first brick of the set whose files are to be taken in, or null if there is none.
 Outcome<const Brick*> find_brick_with_files(const Volume& volume, std::span<const Brick> set,
-                                            const NewDirectories& directories, bool is_reset) {
+                                            const NewDirectories& directories,
+                                            BrickArrival arrival) {
   const auto is_new = [&](const Brick& brick) { return directories.contains(brick_name(brick)); };
   const Brick* source = nullptr;
   for (const Brick& brick : set) {
-    if (!is_new(brick)) continue;
+    if (!is_new(brick) || !has_entries(directories.at(brick_name(brick)))) continue;
     const Json& contents = directories.at(brick_name(brick));
     const bool was_brick = flag_in(contents, "has_gfids");
-    if (list_in(contents, "names").empty()) continue;
-    if (was_brick && text_in(contents, "volume_id") == volume.id.text()) {
-      if (is_reset || std::ranges::all_of(set, is_new)) continue;
-      return refuse_former_brick(brick, "in volume " + volume.name);
+    if (was_brick && arrival != BrickArrival::founding) {
+      const bool was_member = text_in(contents, "volume_id") == volume.id.text();
+      if (was_member && arrival == BrickArrival::reset) continue;
+      return refuse_former_brick(brick, was_member ? "in volume " + volume.name : "as a brick");
     }
-    if (was_brick && !std::ranges::all_of(set, is_new))
-      return refuse_former_brick(brick, "as a brick");
     if (!std::ranges::all_of(set, is_new))
       return refuse_files(brick, "self-heal would replace its files with those of the volume");
-    if (was_brick) continue;  // a volume is put together from the bricks of a former one
-    if (geometry_of(volume, brick).type == VolumeType::disperse || volume.stripe > 1)
-      return refuse_files(brick, "a brick of this volume type stores only parts of files");
-    if (is_arbiter(volume, brick)) return refuse_files(brick, "an arbiter stores no data");
-    source = &brick;
-  }
-  if (source == nullptr) return source;
-  for (const Brick& brick : set)
-    if (&brick != source && !list_in(directories.at(brick_name(brick)), "names").empty())
+    TRY_VOID(check_kind_of_files(volume, brick, contents, source == nullptr));
+    if (source == nullptr)
+      source = &brick;
+    else if (was_brick && flag_in(directories.at(brick_name(*source)), "has_gfids"))
+      TRY_VOID(check_former_set(volume, *source, brick, directories));
+    else
       return refuse_files(brick, fmt::format("its replica {} has files too, which may differ",
                                              brick_name(*source)));
+  }
   return source;
 }
 
+/// The subvolumes of a former volume share its directories, and so do the parts of a stripe. Only
+/// replicas share a range. A subvolume has none if it was the only one, or if others have the root.
+bool are_parts_of_one_volume(const Volume& volume, const Json& one, const Json& other,
+                             const NewDirectories& directories) {
+  const auto range_of = [](const Json& contents) {
+    return text_in(object_in(contents, "former"), "range");
+  };
+  const bool has_ranges = std::ranges::any_of(
+      directories, [&](const auto& directory) { return !range_of(directory.second).empty(); });
+  return flag_in(one, "has_gfids") && flag_in(other, "has_gfids") &&
+         text_in(one, "volume_id") == text_in(other, "volume_id") &&
+         (volume.stripe > 1 || range_of(one) != range_of(other) ||
+          (has_ranges && range_of(one).empty()));
+}
+
 /// Two subvolumes must not have different files under one name. Suspends.
-Outcome<Void> check_names_are_free(Bricks& bricks, const Volume& volume, const Brick& source,
-                                   const std::vector<Json>& names) {
-  if (brick_sets(volume).size() == 1) return Void{};
-  if (names.size() == copy_question::contents_page)
-    return refuse_files(
-        source, "it has too many entries to compare, unless you move them into one subdirectory");
+Outcome<Void> check_names_are_free(Bricks& bricks, const Volume& volume, std::span<const Brick> set,
+                                   const Brick& source, const NewDirectories& directories) {
+  const Json& own = directories.at(brick_name(source));
+  const std::vector<Json> names = list_in(own, "names");
   const auto compare = [&](const Brick& other) -> Outcome<Void> {
-    if (brick_name(other) == brick_name(source)) return Void{};
+    if (std::ranges::contains(set, other)) return Void{};
+    if (const auto fresh = directories.find(brick_name(other));
+        fresh != directories.end() &&
+        (!has_entries(fresh->second) ||
+         are_parts_of_one_volume(volume, own, fresh->second, directories)))
+      return Void{};
+    if (names.size() == copy_question::contents_page)
+      return refuse_files(
+          source, "it has too many entries to compare, unless you move them into one subdirectory");
     TRY(const Json contents, ask_for_contents(bricks, other, {{"among", names}}));
     if (!contents.contains("names"))
       return refuse_files(source,
@@ -118,10 +188,10 @@ std::string reason_for_user_form(const std::vector<Brick>& fresh,
 }  // namespace
 
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
-                                         const std::vector<Brick>& fresh, bool is_reset) {
+                                         const std::vector<Brick>& fresh, BrickArrival arrival) {
   NewDirectories directories;
   const auto list = [&](const Brick& brick) -> Outcome<Void> {
-    TRY(Json contents, ask_for_contents(bricks, brick));
+    TRY(Json contents, examine_new_brick(bricks, brick, arrival));
     directories.emplace(brick_name(brick), std::move(contents));
     return Void{};
   };
@@ -130,12 +200,24 @@ Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
   files.needs_user_form = reason_for_user_form(fresh, directories);
   const std::vector<std::span<const Brick>> sets = brick_sets(volume);
   for (const std::span<const Brick> set : sets) {
-    TRY(const Brick* source, find_brick_with_files(volume, set, directories, is_reset));
+    TRY(const Brick* source, find_brick_with_files(volume, set, directories, arrival));
     if (source == nullptr) continue;
-    TRY_VOID(check_names_are_free(bricks, volume, *source,
-                                  list_in(directories.at(brick_name(*source)), "names")));
-    for (const Brick& brick : set)
-      if (&brick != source) files.empty_replicas.push_back(brick);
+    TRY_VOID(check_names_are_free(bricks, volume, set, *source, directories));
+    const bool is_dispersed = geometry_of(volume, *source).type == VolumeType::disperse;
+    bool has_empty_brick = false;
+    for (const Brick& brick : set) {
+      if (has_entries(directories.at(brick_name(brick)))) continue;
+      has_empty_brick = true;
+      if (!is_dispersed) files.empty_replicas.push_back(brick);
+    }
+    if (flag_in(directories.at(brick_name(*source)), "has_gfids")) {
+      if (has_empty_brick && files.warning.empty())
+        files.warning = fmt::format(
+            "a set has former bricks and empty ones. Run 'gluster volume heal {} full' when the "
+            "volume has started",
+            volume.name);
+      continue;
+    }
     files.warning = brick_name(*source) + " is not empty. ";
     files.warning +=
         volume.bricks.size() == 1

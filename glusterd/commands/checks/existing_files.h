@@ -2,6 +2,7 @@
 // and whether its own files permit a change of options. See docs/guide/bricks.md.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -18,14 +19,21 @@ struct FileImport {
   std::string needs_user_form = {};
 };
 
+/// How new bricks come to their volume.
+enum class BrickArrival : std::uint8_t {
+  founding,  ///< They make up a new volume, possibly from the bricks of a former one.
+  joining,   ///< They must not change what the names of the volume lead to.
+  reset,     ///< They replace themselves, so they have been members of their sets all along.
+};
+
 /// Every command that creates a brick calls this before it claims the directory. A node of a
 /// release before 0.4.0 does not report the contents of its directories. Suspends.
 /// volume  the volume after the change
 /// fresh   its new bricks
-/// is_reset  they replace themselves, so they have been members of their sets all along
-/// errors  a directory has files that heal would remove, or that clients could not read
+/// errors  a directory has files that may be outdated, that heal would remove, or that clients
+///         could not read
 Outcome<FileImport> check_existing_files(Bricks& bricks, const Volume& volume,
-                                         const std::vector<Brick>& fresh, bool is_reset = false);
+                                         const std::vector<Brick>& fresh, BrickArrival arrival);
 
 /// Checks a change of options. Suspends.
 /// errors  the volume has files, and distribute would look for them in the wrong place

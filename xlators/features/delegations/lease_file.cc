@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <fstream>
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include "core/files.h"
@@ -28,11 +29,13 @@ void LeaseFile::load() {
     for (Nanos::rep end = 0; file >> holder >> end;)
       if (Nanos(end) > now) leases[holder] = std::min(Nanos(end), latest);
     file.clear();
-    // Any client may have a lease if the file is damaged.
+    // Any client may have a lease if the file is damaged, or if glusterd has left it empty.
     if (!(file >> word) || word != "end") leases[0] = latest;
     return leases;
   });
   recorded_ = inherited_;
+  // If this fails, the next process waits once more.
+  if (inherited_.contains(0)) std::ignore = store(0, inherited_.at(0));
 }
 
 Nanos LeaseFile::grace_end() const {
