@@ -42,7 +42,7 @@ std::string Group::config() const {
 ChildSet Group::choose(ChildSet children, std::size_t wanted, const Gfid& gfid) {
   const std::size_t first = options_.read_policy == "round-robin" ? turn_++ : GfidHash()(gfid);
   ChildSet chosen;
-  for (const ChildSet some : {children - unverified_, children & unverified_})
+  for (const ChildSet some : {children - unverified(), children & unverified()})
     for (std::size_t i = 0; i < size() && chosen.size() < wanted; ++i)
       if (const std::size_t child = (first + i) % size(); some.contains(child)) chosen.add(child);
   return chosen;

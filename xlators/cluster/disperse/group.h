@@ -3,6 +3,7 @@
 
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/child_group.h"
+#include "xlators/cluster/common/recovery/ranking.h"
 #include "xlators/cluster/disperse/coding/codec.h"
 #include "xlators/cluster/disperse/ec_xattrs.h"
 #include "xlators/cluster/disperse/options.h"
@@ -98,37 +99,30 @@ class Group : public ChildGroup {
     range_sessions_[child] = sessions[child];
   }
 
-  /// Bricks that may have lost recent changes, according to their last answers.
-  ChildSet unverified() const { return unverified_; }
+  /// The ranks of the bricks, according to their last answers.
+  const Ranking& ranking() const { return ranking_; }
+  /// Bricks that may have lost recent changes.
+  ChildSet unverified() const { return ranking_.unverified(); }
   /// Those of unverified() that have gone back in time, and may lack synced changes too.
-  ChildSet reverted() const { return reverted_; }
-  /// Updates both from the answers to requests that had recovery_keys::request().
+  ChildSet reverted() const { return ranking_.reverted(); }
+  /// Updates the ranking from the answers to requests that had recovery_keys::request().
   template <class A>
   void record_unverified(const A& answers) {
-    unverified_ -= succeeded(answers);
-    reverted_ -= succeeded(answers);
     for (const std::size_t child : succeeded(answers) | failed(answers)) {
-      const auto since_s = recovery_keys::unverified_in(xdata_of(*answers[child]));
-      if (since_s) unverified_.add(child);
-      if (since_s == peer_counts::reverted_checkpoint_s) reverted_.add(child);
+      const BrickState state = BrickState::read(xdata_of(*answers[child]));
+      // An error may have arisen before the brick has looked at the request.
+      if (state == states_[child] || (!*answers[child] && state.is_verified())) continue;
+      states_[child] = state;
+      ranking_ = Ranking(states_);
     }
   }
-  /// The verified ones of `children` if these are enough, else those that are not reverted if these
-  /// are enough, else all of them.
-  ChildSet prefer_verified(ChildSet children) const {
-    for (const ChildSet worse : {unverified_, reverted_})
-      if (is_enough(children - worse)) return children - worse;
-    return children;
-  }
+  /// The best ranks among `children` that are enough to restore a file, or else all of them.
+  ChildSet prefer_verified(ChildSet children) const { return ranking_.best(children, needed()); }
   /// As prefer_verified(), for names and attributes, which one brick can provide.
-  ChildSet most_trusted(ChildSet children) const {
-    for (const ChildSet worse : {unverified_, reverted_})
-      if (!(children - worse).empty()) return children - worse;
-    return children;
-  }
+  ChildSet most_trusted(ChildSet children) const { return ranking_.best(children); }
   /// The reverted ones of `members` if they are needed for a quorum, and others know better.
   ChildSet needed_although_reverted(ChildSet members) const {
-    return (prefer_verified(members) & reverted_) - most_trusted(members);
+    return (prefer_verified(members) & reverted()) - most_trusted(members);
   }
 
   /// Chooses `wanted` of `children`. Prefers verified bricks; unless read-policy is round-robin,
@@ -144,7 +138,9 @@ class Group : public ChildGroup {
   Options options_;
   Codec codec_{2};
   std::size_t turn_ = 0;  ///< For read-policy round-robin.
-  ChildSet atomic_writers_, unverified_, reverted_;
+  std::vector<BrickState> states_ = std::vector<BrickState>(size());
+  Ranking ranking_;
+  ChildSet atomic_writers_;
   Sessions writer_sessions_{};
   ChildSet range_writers_;
   Sessions range_sessions_{};

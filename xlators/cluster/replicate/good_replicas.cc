@@ -101,7 +101,7 @@ ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
           .witness = Witness::read(group_.names(), reply.xdata),
           .is_bad = reply.xdata.contains(keys::bad_inode),
           .loss = lost_writes::loss_in(reply.xdata),
-          .unverified_since = recovery_keys::unverified_in(reply.xdata),
+          .brick = BrickState::read(reply.xdata),
           .down = group_.all() - group_.up() - group_.lead().given_up()};
 }
 

@@ -6,6 +6,7 @@
 
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/delegation.h"
+#include "protocol/recovery/brick_state.h"
 #include "xlators/cluster/replicate/inode_state.h"
 
 namespace ashlar::replicate {
@@ -16,9 +17,8 @@ struct ReplicaState {
   Witness witness;
   bool is_bad = false;           ///< The brick knows that its replica is damaged.
   lost_writes::LossId loss = 0;  ///< The failed write-back that has damaged the replica, or 0.
-  /// Set when the brick may have lost changes after this time, see unverified.h.
-  std::optional<std::int64_t> unverified_since;
-  ChildSet down;  ///< The children that could not be asked when this one answered.
+  BrickState brick;              ///< See unverified.h.
+  ChildSet down;                 ///< The children that could not be asked when this one answered.
 };
 /// Indexed by child; empty if the child did not answer.
 using ReplicaStates = std::vector<std::optional<ReplicaState>>;

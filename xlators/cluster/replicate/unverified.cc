@@ -4,14 +4,21 @@
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/recovery/requests.h"
+#include "xlators/cluster/common/recovery/ranking.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
 namespace ashlar::replicate {
 namespace {
 
 ChildSet unverified_among(const ReplicaStates& seen) {
-  return answered(seen).where(
-      [&](std::size_t child) { return seen[child]->unverified_since.has_value(); });
+  return answered(seen).where([&](std::size_t child) { return !seen[child]->brick.is_verified(); });
+}
+
+cluster::Ranking ranking_of(const ReplicaStates& seen) {
+  if (unverified_among(seen).empty()) return {};
+  std::vector<BrickState> states(seen.size());
+  for (const std::size_t child : answered(seen)) states[child] = seen[child]->brick;
+  return cluster::Ranking(states);
 }
 
 /// Whether a rival has other content, and a later checkpoint that has covered the last write to
@@ -20,10 +27,10 @@ ChildSet unverified_among(const ReplicaStates& seen) {
 /// A brick whose clock is suspect reports the checkpoint 0.
 bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
   const Iatt& own = seen[child]->stat;
-  const std::int64_t own_checkpoint_s = *seen[child]->unverified_since;
+  const std::int64_t own_checkpoint_s = seen[child]->brick.checkpoint_s;
   const ChildSet intact = rivals.where([&](std::size_t rival) {
     const Iatt& other = seen[rival]->stat;
-    const std::int64_t checkpoint_s = *seen[rival]->unverified_since;
+    const std::int64_t checkpoint_s = seen[rival]->brick.checkpoint_s;
     return other.mtime != own.mtime && other.ctime >= own.ctime &&
            checkpoint_s > own_checkpoint_s && checkpoint_s >= std::max(own.mtime, other.mtime).sec;
   });
@@ -43,7 +50,7 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
     return std::tuple(!unsynced.contains(child), stat.nlink > 0,
                       type != ChangeType::data || !is_superseded(seen, rivals, child),
                       type == ChangeType::data ? stat.size : 0, stat.ctime,
-                      *seen[child]->unverified_since);
+                      seen[child]->brick.checkpoint_s);
   };
   std::size_t best = rivals.front();
   for (const std::size_t child : rivals)
@@ -132,9 +139,7 @@ MissingBlame find_missing_blame(const Group& group, const ReplicaStates& seen) {
 bool has_unverified(const ReplicaStates& seen) { return !unverified_among(seen).empty(); }
 
 ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type) {
-  ChildSet reverted;
-  for (const std::size_t child : answered(seen))
-    if (seen[child]->unverified_since == peer_counts::reverted_checkpoint_s) reverted.add(child);
+  const ChildSet reverted = ranking_of(seen).reverted();
   if (reverted.empty()) return {};
   Witnesses others = witnesses_of(seen);
   for (const std::size_t child : reverted) others[child].reset();
@@ -144,7 +149,8 @@ ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, Change
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type) {
   if (type == ChangeType::data) candidates -= arbiters;
-  const ChildSet unverified = candidates & unverified_among(seen);
+  const cluster::Ranking ranking = ranking_of(seen);
+  const ChildSet unverified = candidates & ranking.unverified();
   // An arbiter never decides against the replicas with data: its names may lead to no data.
   const ChildSet rivals = candidates - arbiters;
   if (unverified.empty() || rivals.empty()) return {};
@@ -159,9 +165,8 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
   }
   // Once a second brick has lost power, only synced changes are promised, and the rival has them.
   // Otherwise the choice between two unverified replicas would itself make the object wait.
-  const bool is_reverted =
-      seen[rivals.front()]->unverified_since == peer_counts::reverted_checkpoint_s;
-  if (rivals.size() == 1 && (unverified_among(seen).size() == 1 || is_reverted)) {
+  const bool is_reverted = ranking.reverted().contains(rivals);
+  if (rivals.size() == 1 && (ranking.unverified().size() == 1 || is_reverted)) {
     const ChildSet down = seen[rivals.front()]->down - arbiters;
     if (!(down - accused(witnesses_of(seen), type)).empty())
       return {.distrusted = candidates, .must_wait = true};
@@ -182,11 +187,7 @@ bool needs_name_recovery(const ReplicaStates& seen, ChildSet arbiters) {
          (seen.size() > 2 && verified.size() == 1 && !(with_power_loss(seen) - arbiters).empty());
 }
 
-ChildSet with_power_loss(const ReplicaStates& seen) {
-  return unverified_among(seen).where([&](std::size_t child) {
-    return seen[child]->unverified_since != peer_counts::reverted_checkpoint_s;
-  });
-}
+ChildSet with_power_loss(const ReplicaStates& seen) { return ranking_of(seen).with_power_loss(); }
 
 ChildSet with_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {
   const ChildSet good = answered(seen) - accused(witnesses_of(seen), ChangeType::entry);

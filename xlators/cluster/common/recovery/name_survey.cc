@@ -69,8 +69,11 @@ Result<Answers<Lookup>> NameSurvey::ask(const Lookup& op) {
   for (const std::size_t brick : bricks_) {
     if (!answers[brick]) return group_.raise(Errno::notconn);
     TRY_VOID(check_handle_was_read(*answers[brick]));
-    if (recovery_keys::unverified_in(xdata_of(*answers[brick]))) unverified.add(brick);
+    // Not every request asks for the state.
+    if (const BrickState state = BrickState::read(xdata_of(*answers[brick])); !state.is_verified())
+      states_[brick] = state;
   }
+  ranking = Ranking(states_);
   return answers;
 }
 

@@ -9,6 +9,7 @@
 
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/recovery/changed_names.h"
+#include "xlators/cluster/common/recovery/ranking.h"
 
 namespace ashlar::cluster {
 
@@ -51,7 +52,7 @@ class NameSurvey {
   std::map<Gfid, Object> objects;
   /// The directories of `names`, each with the bricks that have it.
   std::map<Gfid, ChildSet> directories;
-  ChildSet unverified;
+  Ranking ranking;
   bool has_back_references = true;  ///< Each file has gfid2path xattrs.
   bool has_mixed_types = false;     ///< A gfid belongs to objects of different types.
 
@@ -70,6 +71,7 @@ class NameSurvey {
   const ChildSet bricks_;
   const Dict xdata_;
   ChangedNames& changed_;
+  std::vector<BrickState> states_ = std::vector<BrickState>(group_.size());
   std::set<EntryName> due_names_, seen_names_;
   std::set<Gfid> due_objects_, due_searches_;
   std::set<Gfid> unrecorded_;  ///< Files that have more links than gfid2path xattrs on a brick.

@@ -90,7 +90,8 @@ std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
     if (valid.empty()) valid = find_valid(survey, locks, admitted);
   if (valid.empty()) return std::nullopt;
   // The absent bricks may have the rest of a file that a verified brick has acknowledged.
-  if (bricks_ != group_.all() && !(valid - survey.unverified).empty()) valid -= survey.unverified;
+  const ChildSet unverified = survey.ranking.unverified();
+  if (bricks_ != group_.all() && !(valid - unverified).empty()) valid -= unverified;
   const auto drawbacks = [&](std::size_t brick) {
     std::size_t hidden = 0, lost = 0, dropped = 0, partial = 0, other_links = 0, names = 0;
     Remains emptied = Remains::whole;
@@ -119,7 +120,7 @@ std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
                       age,      // Either way one would, and the newer file has replaced the other.
                       dropped,  // A usable object would be deleted.
                       // A link that was not found would not reach the other bricks.
-                      other_links, survey.unverified.contains(brick), keeps_nothing, partial,
+                      other_links, unverified.contains(brick), keeps_nothing, partial,
                       // Clients may have seen the state of a quorum. Without back references, it
                       // can also be that of a rename of which heal has only added the new name.
                       !(survey.has_back_references && is_quorum(alike)), names);

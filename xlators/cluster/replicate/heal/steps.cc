@@ -84,7 +84,7 @@ Inspection HealSteps::look(Call& call, const Loc& loc, const Dict& more, ChildSe
   const Result<Void> blamed = blame_unverified(group_, loc.inode, found.seen, BlameSync::at_once);
   if (blamed) return look_once(call, loc, more, present);
   for (const std::size_t child : answered(found.seen)) {
-    if (!found.seen[child]->unverified_since) continue;
+    if (found.seen[child]->brick.is_verified()) continue;
     found.answers[child].emplace(std::unexpected(blamed.error()));
     found.seen[child].reset();
     found.witnesses[child].reset();

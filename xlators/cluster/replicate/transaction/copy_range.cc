@@ -19,7 +19,7 @@ Result<Iatt> check_equal_replicas(Engine& engine, const Call& call, const HeldLo
   std::optional<Iatt> stat;
   for (const std::size_t child : group.all()) {
     std::optional<ReplicaState> one = (*seen)[child];
-    if (!one || one->is_bad || one->loss != 0 || one->unverified_since ||
+    if (!one || one->is_bad || one->loss != 0 || !one->brick.is_verified() ||
         clones::may_migrate(one->stat.mode))
       return refuse();
     if (held.dirty_on().contains(child)) --one->witness.dirty[ChangeType::data];

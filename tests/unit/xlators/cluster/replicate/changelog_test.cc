@@ -389,7 +389,8 @@ TEST(Readable, IgnoresDirty) {
 TEST(Unverified, AReplicaWithANameIsBetterThanADeletedOne) {
   ReplicaStates seen(3);
   for (auto& replica : seen)
-    replica = {.stat = {.size = 2, .ctime = {.sec = 2}}, .unverified_since = 100};
+    replica = {.stat = {.size = 2, .ctime = {.sec = 2}},
+               .brick = {.kind = BrickState::Kind::lost_power, .checkpoint_s = 100}};
   seen[1]->stat = {.size = 1, .ctime = {.sec = 1}, .nlink = 1};
   const ChildSet all = ChildSet::first_of(3);
   for (const ChangeType type : {ChangeType::data, ChangeType::metadata})

@@ -58,7 +58,7 @@ Result<bool> NameRepair::undo_interrupted_mkdir() {
     const bool is_interrupted =
         stat.is_dir() && directory_.witnesses[child]->dirty[ChangeType::entry] != 0;
     const bool is_half_committed =
-        directory_.seen[child]->unverified_since && (stat.is_dir() || stat.is_regular());
+        !directory_.seen[child]->brick.is_verified() && (stat.is_dir() || stat.is_regular());
     if (!is_interrupted && !is_half_committed) return false;
   }
   for (const std::size_t child : having) {
