@@ -276,7 +276,11 @@ class HealDaemon::Sweep {
     if (!file.matters()) return;
     const Result<Void> made =
         file.lacks_copy() ? daemon_.work_.restore_deleted(call, inode) : Void{};
-    if (!made && made.error() == Errno::nodata) reader_.drop({.gfid = gfid, .lists = {true, true}});
+    // The attempt has made each holder list the file again, also those that were swept before.
+    if (!made && made.error() == Errno::nodata)
+      for (const std::size_t holder : file.holders)
+        IndexReader(group_, daemon_call(), holder, false)
+            .find_and_drop({.gfid = gfid, .lists = {true, true}});
     if (!made) return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
     const Result<Healed> outcome = daemon_.heal_paced(inode, {.is_deleted = true});
     // Programs close such files at any time.

@@ -12,8 +12,8 @@
 namespace ashlar::cluster {
 
 /// Null when the brick keeps no such index.
-Result<InodePtr> IndexReader::find_list() {
-  const std::string_view name = index_keys::lists[list_].text;
+Result<InodePtr> IndexReader::find_list(std::size_t list) {
+  const std::string_view name = index_keys::lists[list].text;
   const auto found = group_.wind(
       child_, call_, Getxattr{.loc = Loc::of(group_.inodes().root()), .name_ = std::string(name)});
   if (!found && found.error() == Errno::nodata) return InodePtr();
@@ -34,7 +34,7 @@ Result<std::vector<DirEntry>> IndexReader::read_more() {
   // The descriptor belongs to the child, and not to the group.
   const FileClient brick(*group_[child_].xlator, call_);
   if (!fd_) {
-    TRY(lists_[list_], find_list());
+    TRY(lists_[list_], find_list(list_));
     if (!lists_[list_]) {
       ++list_;
       return std::vector<DirEntry>();
@@ -89,13 +89,19 @@ bool IndexReader::still_lists(const IndexEntry& entry) {
 
 void IndexReader::drop(const IndexEntry& entry) {
   for (std::size_t list = 0; list < lists_.size(); ++list) {
-    if (!entry.lists[list]) continue;
+    if (!entry.lists[list] || !lists_[list]) continue;
     const Loc place = Loc::of(lists_[list], entry.gfid.text());
     if (index_keys::lists[list].text == index_keys::changes_list.text)
       (void)group_.wind(child_, call_, Rmdir{.loc = place, .xflags = 1});
     else
       (void)group_.wind(child_, call_, Unlink{.loc = place});
   }
+}
+
+void IndexReader::find_and_drop(const IndexEntry& entry) {
+  for (std::size_t list = 0; list < lists_.size(); ++list)
+    if (entry.lists[list]) lists_[list] = find_list(list).value_or(InodePtr());
+  drop(entry);
 }
 
 }  // namespace ashlar::cluster

@@ -35,9 +35,11 @@ class IndexReader {
   bool still_lists(const IndexEntry& entry);
   /// Errors are ignored, because the next sweep finds the entry again.
   void drop(const IndexEntry& entry);
+  /// As drop(), for a reader that has read nothing. cost  up to 6 round trips
+  void find_and_drop(const IndexEntry& entry);
 
  private:
-  Result<InodePtr> find_list();
+  Result<InodePtr> find_list(std::size_t list);
   Result<std::vector<DirEntry>> read_more();
 
   ChildGroup& group_;

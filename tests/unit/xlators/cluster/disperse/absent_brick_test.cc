@@ -513,5 +513,28 @@ TEST_F(AbsentBrickTest, HealLeavesADeletedFileAloneIfTooFewOfItsFragmentsAgree) 
   }));
 }
 
+/// The sweep of each holder locks the file, which makes the other holders list it again.
+TEST_F(AbsentBrickTest, ADeletedFileThatIsLostLeavesTheIndicesOfAllItsHolders) {
+  REQUIRE_BRICKS(simulate(1, large_group, [](SimGroup& group) {
+    Scene writer(group, {{"background-heals", "0"}});
+    auto graph = group.start_client({{"background-heals", "0"}});
+    GroupClient reader(*graph, 2);
+    settle();
+    const auto refuse = [](std::string_view) { return Errno::notconn; };
+    for (const std::size_t brick : {1U, 2U}) SimGroup::gate(*graph, brick).before = refuse;
+    FdPtr kept = open_file(reader, "f");
+    for (const std::size_t brick : {0U, 5U}) SimGroup::gate(*writer.graph, brick).before = refuse;
+    writer.write(100, 10);
+    writer.fd = {};
+    settle();
+    ASSERT_TRUE(writer.client.send(Unlink{.loc = Loc::of(writer.client.root(), "f")}));
+    writer.stop_client();
+
+    verify_and_heal(group);
+    kept = {};
+    graph->stop();
+  }));
+}
+
 }  // namespace
 }  // namespace ashlar::durability
