@@ -29,8 +29,7 @@
 #include "glusterd/store/file_ops.h"
 #include "protocol/brick/security_xattrs.h"
 #include "protocol/heal.h"
-#include "protocol/recovery/record.h"
-#include "protocol/recovery/requests.h"
+#include "protocol/recovery/unknown_brick.h"
 #include "rpc/rdma/module.h"
 
 namespace ashlar::glusterd {
@@ -60,6 +59,12 @@ bool has_xattr_in_any_form(const std::string& path, const char* name) {
 std::unexpected<CommandError> refuse_unreadable_id(const Brick& brick, int code) {
   return refuse(fmt::format("Failed to get extended attribute {} for brick dir {}. Reason : {}",
                             volume_id_xattr, brick.path, reason(code)));
+}
+
+std::unexpected<CommandError> refuse_unwritable(const Brick& brick, Errno code) {
+  return refuse(
+      fmt::format("cannot record the state of the brick in {}/.glusterfs: {}; check its disk",
+                  brick.path, describe(code)));
 }
 
 std::unexpected<CommandError> refuse_without_sys_admin(const Brick& brick) {
@@ -340,10 +345,26 @@ Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, X
     return refuse(fmt::format("Failed to set extended attribute {} on {}. Reason: {}",
                               volume_id_xattr, brick.path, reason(code)));
   }
-  const std::string hidden = brick.path + "/.glusterfs";
-  if (::mkdir(hidden.c_str(), record_directory_mode()) != 0 && errno != EEXIST) {
-    return refuse(fmt::format("Failed to create directory {}. Reason: {}", hidden, reason(errno)));
-  }
+  return declare_brick_new(brick);
+}
+
+Outcome<Void> declare_brick_new(const Brick& brick) {
+  const Errno stored = record_new_brick(brick.path);
+  if (stored != Errno::ok) return refuse_unwritable(brick, stored);
+  return Void{};
+}
+
+Outcome<Void> distrust_unknown_brick(const Volume& volume, const Brick& brick) {
+  // The bricks of a snapshot are copies that were made together.
+  if (volume.is_snapshot() || !geometry_of(volume, brick).is_redundant()) return Void{};
+  const Result<bool> is_unknown = distrust_if_unknown(brick.path);
+  if (!is_unknown) return refuse_unwritable(brick, is_unknown.error().code);
+  if (*is_unknown)
+    Log("management")
+        .warning(
+            "{} has the ID of volume {}, but has never served as its brick or has been emptied; "
+            "self-heal now compares all files of its set with it",
+            brick.path, volume.name);
   return Void{};
 }
 
@@ -386,6 +407,7 @@ Outcome<Void> add_pending_xattrs(const Brick& brick, const std::vector<std::stri
 void release_brick_directory(const std::string& path, const Gfid& volume_id, bool was_missing) {
   const Result<BrickXattrs> xattrs = BrickXattrs::of_root(path);
   if (xattrs && read_volume_id(path) == volume_id) {
+    ::unlink((path + new_brick_file).c_str());
     ::rmdir((path + "/.glusterfs").c_str());
     for (const std::string& name : xattrs->list(path).value_or(std::vector<std::string>()))
       if (name.starts_with(afr_prefix)) xattrs->remove(path, name.c_str());
@@ -423,23 +445,6 @@ bool has_shards(const std::vector<Brick>& bricks) {
 }
 
 namespace {
-
-/// Makes the brick count as reverted, because it lacks synced changes too. Clients then read from
-/// the other bricks of its set, and self-heal compares all of their files with it.
-Outcome<Void> mark_unverified(const Brick& brick) {
-  const std::string index = brick.path + "/.glusterfs/indices/";
-  for (const std::string& directory : {brick.path + "/.glusterfs", index})
-    if (::mkdir(directory.c_str(), record_directory_mode()) != 0 && errno != EEXIST)
-      return refuse(
-          fmt::format("Failed to create directory {}. Reason: {}", directory, reason(errno)));
-  const std::string file = index + RecoveryRecord::file_name;
-  RecoveryRecord record{.is_unverified = true};
-  record.checkpoint_s = peer_counts::reverted_checkpoint_s;
-  Errno code = overwrite_sector(file, record.encode(), SyncPolicy::none);
-  if (code == Errno::ok) code = sync_file_system(index);  // also the new directories
-  if (code == Errno::ok) return Void{};
-  return refuse(fmt::format("Failed to write {}. Reason: {}", file, describe(code)));
-}
 
 /// The brick's position in its set, from 1.
 std::string position_text(const Volume& volume, const Brick& brick) {
@@ -499,7 +504,8 @@ Outcome<bool> check_brick_start(const Volume& volume, const Brick& brick, bool f
     if (volume.xattr_form == XattrForm::user) TRY_VOID(ensure_private_ancestor(brick));
     // The directory may be on a new disk, and must not count as a complete copy.
     if (volume.status != VolumeStatus::created && geometry_of(volume, brick).is_redundant())
-      TRY_VOID(mark_unverified(brick));
+      if (const Errno stored = record_as_reverted(brick.path); stored != Errno::ok)
+        return refuse_unwritable(brick, stored);
     TRY_VOID(claim_brick_directory(brick, volume.id, volume.xattr_form, true));
     return true;
   }

@@ -42,9 +42,16 @@ std::string missing_privileges(const std::string& path);
 /// change its user.* xattrs on the brick.
 bool has_private_ancestor(const std::string& path);
 
-/// Sets the volume-id xattr on the directory and creates `.glusterfs` in it.
+/// Sets the volume-id xattr on the directory and calls declare_brick_new().
 Outcome<Void> claim_brick_directory(const Brick& brick, const Gfid& volume_id, XattrForm form,
                                     bool force);
+
+/// Records in `.glusterfs` that the brick needs no comparison before its first start.
+Outcome<Void> declare_brick_new(const Brick& brick);
+
+/// To be called before a brick starts. Marks it for a complete heal if its set is redundant, and it
+/// has neither been declared new nor been served before. errors  the brick must not start
+Outcome<Void> distrust_unknown_brick(const Volume& volume, const Brick& brick);
 
 /// Sets trusted.afr.dirty on the root of an empty replica, so that no client treats the replica as
 /// authoritative before it is healed.

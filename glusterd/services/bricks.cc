@@ -69,6 +69,9 @@ Outcome<Void> Bricks::check_start_local(const Volume& volume, bool force) {
     const Outcome<bool> checked = offload([&] { return check_brick_start(volume, brick, force); });
     if (!checked) post_start_failure(lane_, volume, brick, checked.error());
     TRY_VOID(checked);
+    // GlusterFS or an earlier release may have created the volume, which has no files to lack yet.
+    if (*checked && volume.status == VolumeStatus::created)
+      TRY_VOID(offload([&] { return declare_brick_new(brick); }));
   }
   return Void{};
 }
@@ -215,6 +218,7 @@ Outcome<Void> Bricks::launch(BrickProcess& process, const Volume& volume, const 
                               brick.path, requires_encryption(volume) ? " or not encrypted" : ""));
   }
   TRY_VOID(offload([&] { return claim_fragment_position(volume, brick); }));
+  TRY_VOID(offload([&] { return distrust_unknown_brick(volume, brick); }));
   TRY_VOID(exits_.prepare_start(brick.path));
   own_names_.publish_changes();
   std::vector<PortLease> leases;

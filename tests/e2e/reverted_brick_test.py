@@ -162,6 +162,35 @@ def test_a_backup_of_a_running_brick_is_restored_onto_the_same_mount(box: Sandbo
     assert_new_mount_has(model, volume)
 
 
+def empty_in_turn(box: Sandbox, form: str) -> None:
+    """GlusterFS's recipes give a new disk the volume's ID by hand. The ID also outlasts the directory's content."""
+    volume, model = start(box, form), box.local("model")
+    mount = volume.node.mount(volume.node, volume.name)
+    for top in (model, mount.path):
+        fill(top)
+    mount.unmount()
+    for index, brick in enumerate(volume.bricks):
+        volume_id = os.getxattr(brick, "trusted.glusterfs.volume-id")
+        volume.kill_brick(signal.SIGTERM, index)
+        for entry in brick.iterdir() if index % 2 else [brick]:
+            shutil.rmtree(entry)
+        brick.mkdir(exist_ok=True)
+        os.setxattr(brick, "trusted.glusterfs.volume-id", volume_id)
+        volume.node.gluster("volume", "start", volume.name, "force")
+        volume.wait_until_healed()
+    assert_new_mount_has(model, volume)
+
+
+@timeout(240)
+def test_emptied_bricks_of_replica_2_are_refilled(box: Sandbox) -> None:
+    empty_in_turn(box, "replica2")
+
+
+@timeout(240)
+def test_emptied_bricks_beside_an_arbiter_are_refilled(box: Sandbox) -> None:
+    empty_in_turn(box, "arbiter")
+
+
 @timeout(240)
 def test_snapshots_and_replaced_bricks_raise_no_alarm(box: Sandbox) -> None:
     volume, model = start(box, "replica3"), box.local("model")
