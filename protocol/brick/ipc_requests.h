@@ -30,6 +30,7 @@
 #include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/requests.h"
+#include "protocol/recovery/survivals.h"
 #include "protocol/recycle.h"
 #include "protocol/s3/status.h"
 #include "protocol/snapshot.h"
@@ -114,6 +115,7 @@ inline constexpr auto table = [] {
       {name_votes::older_clients_ipc, "list older clients", own_process},
       {peer_counts::query_ipc, "query peer counts", any_client},
       {peer_counts::update_ipc, "update peer counts", writing_client},
+      {Survivals::absence_ipc, "report an absent peer", writing_client},
       {quota_keys::control_ipc, "control quota", own_process},
       {quota_keys::repairs_ipc, "count repairs", own_process},
       {recovery_keys::begin_period_ipc, "begin period", own_process},

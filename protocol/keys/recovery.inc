@@ -6,7 +6,6 @@
 /// unverified. An unverified brick sets the key in the xdata of its reply, and of an error, to the
 /// time of its last checkpoint in seconds since 1970. Changes after that time may be missing or
 /// partly present on it, whatever their xattrs say. Other bricks leave the key out.
-/// The value 2 has a further meaning; see protocol/recovery/trusted_checkpoint.h.
 ASHLAR_KEY(recovery_keys, unverified_since, "ashlar.unverified-since", number, both, read_only)
 
 /// GETXATTR of `unverified_since` on the brick's root fails with nodata on a verified brick. An
@@ -83,6 +82,9 @@ ASHLAR_KEY(peer_counts, own, "ashlar.count-own", number, both, writes)
 ASHLAR_KEY(peer_counts, seen, "ashlar.count-seen", number, both, writes)
 /// In a reply, with any value: the next `update_ipc` raises the brick's count.
 ASHLAR_KEY(peer_counts, is_due, "ashlar.count-due", any, reply, neutral)
+/// The encoded Survivals: a peer's in `update_ipc` and `absence_ipc`, and the brick's own in the
+/// replies. Beside `unverified_since`, they are those that the brick has stored.
+ASHLAR_KEY(recovery_keys, survivals, "ashlar.survivals", number, both, writes)
 
 // --- Failed write-backs (protocol/cluster/lost_writes.h) -----------------------------------------
 

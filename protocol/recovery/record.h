@@ -16,6 +16,7 @@
 #include "core/brick_xattrs.h"
 #include "core/files.h"
 #include "protocol/keys.h"
+#include "protocol/recovery/survivals.h"
 #include "protocol/recovery/write_epochs.h"
 
 namespace ashlar {
@@ -45,7 +46,8 @@ struct RecoveryRecord {
   /// The brick's clock has jumped or differs from another node's, so times do not show what has
   /// changed since a checkpoint. Earlier releases drop this too.
   bool is_clock_suspect = false;
-  WriteEpochs epochs = {};  ///< Releases before 0.5.0 drop these.
+  WriteEpochs epochs = {};                  ///< Releases before 0.5.0 drop these.
+  std::optional<Survivals> survivals = {};  ///< Releases before 0.6.0 drop these.
 
   /// Whether the process, which has ended, may have left changes that never reached the disk. One
   /// that was merely killed leaves its changes in the page cache of the same mount.
@@ -61,6 +63,11 @@ struct RecoveryRecord {
     text += fmt::format("compared {}\nleft {}\nsuspect-clock {:d}\n", compared, seconds_left,
                         is_clock_suspect);
     if (epochs.generation != 0) text += fmt::format("epochs {}\n", epochs.encode());
+    if (epochs.generation != 0 && survivals) {
+      // A number that is cut off would be another one, so the line needs room for all of it.
+      const std::string line = fmt::format("survivals {}\n", survivals->encode());
+      if (text.size() + line.size() < file_bytes) text += line;
+    }
     text.resize(file_bytes - 1, ' ');
     return text + '\n';
   }
@@ -86,6 +93,8 @@ struct RecoveryRecord {
       if (!epochs) return std::nullopt;
       record.epochs = *epochs;
     }
+    if (std::int64_t number = 0; field("survivals", number))
+      record.survivals = Survivals::decode(number);
     return is_valid ? std::optional(record) : std::nullopt;
   }
 };

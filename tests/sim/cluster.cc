@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "core/reached.h"
+#include "protocol/recovery/unknown_brick.h"
 #include "tests/sim/tap.h"
 
 namespace ashlar::sim {
@@ -92,6 +93,8 @@ void Cluster::start_brick(std::size_t brick) {
       as_glusterd(brick, [&](const DeadBrick& dead) {
         if (!record_loss_since_stop(dead, last)) trace_.wrong("brick {} may not start", brick);
       });
+    if (shape().has_redundancy() && !distrust_if_unknown(path(brick)))
+      trace_.wrong("brick {} may not start", brick);
     lane_.set_boot_id("boot-" + std::to_string(one.boot));
     Result<std::unique_ptr<Graph>> graph = Graph::build(brick_spec(brick), loader_, lane_, 0, 1024);
     const Result<Void> started = graph ? (*graph)->start() : std::unexpected(graph.error());
@@ -150,9 +153,13 @@ void Cluster::set_volume_id(std::size_t brick) {
   check(set == 0, "a brick gets the volume's id");
 }
 
+void Cluster::claim_directory(std::size_t brick) {
+  set_volume_id(brick);
+  check(record_new_brick(path(brick)) == Errno::ok, "a brick is recorded as new");
+}
+
 void Cluster::prepare_disk(std::size_t brick, unsigned root_mode) {
   Brick& one = *bricks_[brick];
-  set_volume_id(brick);
   if (shape().is_unprivileged)
     std::filesystem::permissions(path(brick), static_cast<std::filesystem::perms>(root_mode));
   if (!shape().has_disk_faults()) return;
@@ -162,7 +169,10 @@ void Cluster::prepare_disk(std::size_t brick, unsigned root_mode) {
 
 /// All from `first` on.
 void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
-  for (std::size_t brick = first; brick < bricks_.size(); ++brick) prepare_disk(brick, root_mode);
+  for (std::size_t brick = first; brick < bricks_.size(); ++brick) {
+    claim_directory(brick);
+    prepare_disk(brick, root_mode);
+  }
   // A start suspends, and a fault may then strike any of the disks.
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
 }
@@ -292,7 +302,7 @@ bool Cluster::renew_brick(std::size_t brick) {
   }
   for (const auto& entry : std::filesystem::directory_iterator(path(brick)))
     std::filesystem::remove_all(entry.path());
-  set_volume_id(brick);
+  claim_directory(brick);
   start_brick(brick);
   if (shape().is_dispersed(brick / shape().replica)) return true;
   constexpr int attempts_max = 20;
@@ -316,6 +326,7 @@ Result<Void> Cluster::replace_disk(std::size_t brick) {
   bricks_[brick]->file_system.reset();
   std::filesystem::remove_all(path(brick));
   std::filesystem::create_directory(path(brick));
+  claim_directory(brick);
   prepare_disk(brick, 0755);
   begin_boot(*bricks_[brick]);
   if (shape().is_dispersed(brick / shape().replica)) return Void{};
@@ -325,6 +336,17 @@ Result<Void> Cluster::replace_disk(std::size_t brick) {
                                            counters.size()) == 0,
         "a new brick blames itself");
   return blame_new_brick(brick);
+}
+
+void Cluster::empty_disk(std::size_t brick, bool keeps_root) {
+  bricks_[brick]->file_system.reset();
+  if (!keeps_root) std::filesystem::remove_all(path(brick));
+  std::filesystem::create_directory(path(brick));
+  for (const auto& entry : std::filesystem::directory_iterator(path(brick)))
+    std::filesystem::remove_all(entry.path());
+  set_volume_id(brick);
+  prepare_disk(brick, keeps_root ? 01777 : 0755);
+  begin_boot(*bricks_[brick]);
 }
 
 std::size_t Cluster::locks(std::size_t brick) const {

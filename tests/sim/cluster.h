@@ -74,6 +74,9 @@ class Cluster {
   void reboot(std::size_t brick);
   /// Gives a brick that is not running an empty disk, and prepares its heal as replace-brick does.
   Result<Void> replace_disk(std::size_t brick);
+  /// Removes everything in the directory of a brick that is not running, and prepares no heal. The
+  /// root keeps its xattrs, or else gets only the volume's ID.
+  void empty_disk(std::size_t brick, bool keeps_root);
   /// Only for kinds with disk faults.
   FileSystem& file_system(std::size_t brick) { return *bricks_[brick]->file_system; }
   /// Whether the brick has lost power and self-heal has not yet compared it with its peers. Suspends.
@@ -200,6 +203,7 @@ class Cluster {
   void begin_boot(Brick& brick);
   void as_glusterd(std::size_t brick, const std::function<void(const DeadBrick&)>& action);
   void set_volume_id(std::size_t brick);
+  void claim_directory(std::size_t brick);
   void prepare_disk(std::size_t brick, unsigned root_mode);
   Result<Void> blame_new_brick(std::size_t brick);
   void start_new_bricks(std::size_t first, unsigned root_mode);

@@ -42,6 +42,10 @@ test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
+test('cluster-sim-batteries', cluster_sim, timeout: 300,
+  args: ['--volume', 'replica3+outages,batteries,emptied', '--seeds', '1-6',
+    '--expect', 'replicate: a replica yields to one whose brick has outlived its own',
+    '--expect', 'recovery: a brick that nothing has prepared or served starts as reverted'])
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3+outages,kills,full,user-xattrs', '--seeds', '1-2', '--expect', 'a gfid is stored in the user form'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,

@@ -157,7 +157,8 @@ def build_mutant(build, patch, scratch, is_partial=False, is_patched=True):
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
     targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
-               else [CLUSTER_SIM] if names[0].startswith(("client/check/", "protocol/recovery/dead_brick.h"))
+               else [CLUSTER_SIM] if names[0].startswith(("client/check/", "protocol/recovery/dead_brick.h",
+                                                          "protocol/recovery/unknown_brick.h"))
                else [*PRELOADED, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names, is_partial))
     linked = []

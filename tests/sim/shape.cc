@@ -120,6 +120,8 @@ constexpr std::array features = {
             [](const Shape& shape) { return !shape.has_write_delegations; }},
     Feature{"turns", &Shape::has_shared_file, 10,
             [](const Shape& shape) { return uses_model(shape) && shape.has_redundancy(); }},
+    Feature{"batteries", &Shape::has_batteries, 40, has_outages},
+    Feature{"emptied", &Shape::has_emptied_bricks, 25, has_outages},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -95,6 +95,8 @@ struct Shape {
   bool has_full_disks = false;        ///< Bricks start, sync and stop on full disks.
   bool has_killed_bricks = false;     ///< Their servers may reboot cleanly afterwards.
   bool has_split_names = false;       ///< The disks keep different changes of names.
+  bool has_batteries = false;         ///< Servers lose power minutes apart.
+  bool has_emptied_bricks = false;    ///< Empty directories with the volume's ID start as bricks.
   bool lacks_mount_identity = false;  ///< As on ZFS before Linux 6.8.
 
   std::uint32_t user() const { return is_unprivileged ? 1000 : 0; }

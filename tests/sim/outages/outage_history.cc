@@ -42,6 +42,8 @@ class OutageHistory {
 
   /// Clients connect to a brick that has returned, and the leases of dead clients end.
   static constexpr Nanos reconnect_time = 6s;
+  /// A self-heal daemon has the bricks raise their counts within this time after a change.
+  static constexpr Nanos revert_notice_time = 41s;
 
   bool has_failed() const { return !cluster_.trace().problems().empty(); }
   std::size_t redundancy() const { return shape_.is_dispersed() ? shape_.redundancy : 1; }
@@ -67,6 +69,8 @@ class OutageHistory {
       if (shape_.has_full_disks && shape_.is_dispersed())
         events.push_back(&OutageHistory::sync_on_full_disk);
       if (shape_.has_split_names) add_events_for_names(events);
+      if (shape_.has_batteries) events.insert(events.end(), 3, &OutageHistory::drain_batteries);
+      if (shape_.has_emptied_bricks) events.insert(events.end(), 2, &OutageHistory::empty_bricks);
     }
     return events[random_.below(events.size())];
   }
@@ -199,6 +203,62 @@ class OutageHistory {
       cut_all_power();
     }
     restore_power(servers, left_off);
+  }
+
+  /// The other servers run on until they have made a checkpoint, and one of them may run longer yet.
+  void drain_batteries() {
+    work_for_a_while();
+    const Servers servers = rack_.running();
+    const bool has_three_copies = !shape_.is_dispersed() && !shape_.has_arbiter;
+    const Servers first = has_three_copies ? any_servers() : spare_servers();
+    rack_.commit_journals(first);
+    work(10);
+    rack_.cut_power(first);
+    if (random_.one_in(2)) outlive();
+    if (random_.one_in(3) && first.size() <= redundancy()) {
+      this_fiber::sleep_for(reconnect_time);
+      work(10);
+    }
+    outlive();
+    if (random_.one_in(3)) {
+      rack_.cut_power(draw_servers(1));
+      if (!rack_.running().empty()) outlive();
+    }
+    cut_all_power();
+    reached("servers lose power minutes apart");
+    note_event("an early power loss of some servers");
+    if (random_.one_in(3) && first.size() <= redundancy()) boot_without_survivor(servers, first);
+    restore_power(servers, {});
+  }
+
+  /// The bricks learn of an absence from a client, which first waits a moment for a reconnect.
+  void outlive() {
+    this_fiber::sleep_for(2s);
+    await_checkpoints();
+  }
+
+  /// Clients may get errors meanwhile, but must not undo what only the absent server can complete.
+  void boot_without_survivor(Servers servers, const Servers& first) {
+    std::size_t survivor = random_.below(shape_.replica);
+    while (first.contains(survivor)) survivor = (survivor + 1) % shape_.replica;
+    servers.erase(survivor);
+    reached("servers that were outlived boot before one that has outlived them");
+    note_event("a boot without one that ran longer");
+    start_without_daemon(servers);
+    user_.browse();
+    if (random_.one_in(2)) rack_.start_daemon();
+    this_fiber::sleep_for(reconnect_time);
+  }
+
+  void empty_bricks() {
+    work_for_a_while();
+    const Servers servers = spare_servers();
+    this_fiber::sleep_for(2s);
+    rack_.stop_bricks(servers);
+    rack_.empty_disks(servers);
+    reached("an emptied brick starts with the ID of its volume");
+    note_event("emptied bricks");
+    rack_.start_bricks(servers);
   }
 
   /// The second append changes a stripe in place, which a disk can write back without its journal.
@@ -464,6 +524,8 @@ class OutageHistory {
     if (way == 2) rack_.cut_power(servers);
     if (way == 3) {
       reached("a disk is reverted after a power loss of all servers");
+      // Nothing tells a more recent snapshot of a running brick from a power loss.
+      if (!is_stopped) this_fiber::sleep_for(revert_notice_time);
       stopped = rack_.running();
       rack_.commit_journals(stopped);
       cut_all_power();
@@ -604,7 +666,10 @@ class OutageHistory {
         make_stale_servers(Mix::moves, !shape_.is_dispersed() || random_.one_in(2));
     rack_.commit_journals_once(rack_.running());
     const Servers left_off = boot_stale_servers(stale);
-    user_.inspect(false);
+    // A replica that the arbiter has outlived waits too, for what the absent one has kept.
+    const bool must_wait = shape_.has_arbiter && !shape_.is_arbiter(*stale.begin()) &&
+                           !shape_.is_arbiter(*left_off.begin());
+    must_wait ? user_.browse() : user_.inspect(false);
     rack_.start_bricks(left_off);
   }
 

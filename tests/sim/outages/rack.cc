@@ -137,6 +137,11 @@ void Rack::replace_disks(const Servers& servers) {
   });
 }
 
+void Rack::empty_disks(const Servers& servers) {
+  on_bricks(servers, "have their bricks emptied",
+            [&](std::size_t brick) { cluster_.empty_disk(brick, random_.one_in(2)); });
+}
+
 void Rack::fill_disks(const Servers& servers, Shortage shortage) {
   constexpr std::array events = {"have full disks", "have full disks that refuse every write",
                                  "have full disks that refuse every write and setxattr"};

@@ -49,6 +49,8 @@ class Rack {
   Snapshots take_snapshots(const Servers& servers);
   void revert(const Servers& servers, const Snapshots& snapshots);
   void replace_disks(const Servers& servers);
+  /// Gives the bricks empty directories that have the ID of the volume, and tells nobody.
+  void empty_disks(const Servers& servers);
   void fill_disks(const Servers& servers, Shortage shortage);
   void make_room();
 

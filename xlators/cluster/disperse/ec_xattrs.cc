@@ -3,6 +3,7 @@
 
 #include "core/keys.h"
 #include "protocol/encoding/big_endian.h"
+#include "protocol/recovery/survivals.h"
 
 namespace ashlar::disperse {
 namespace {
@@ -88,9 +89,9 @@ void drop_own_xattrs(Dict& dict) {
 
 void drop_internal_keys(Dict& dict) {
   drop_own_xattrs(dict);
-  for (const KeyName key :
-       {ashlar::keys::content, ashlar::keys::inodelk_count, ashlar::keys::link_count,
-        recovery_keys::unverified_since, recovery_keys::token, keys::last_targets})
+  for (const KeyName key : {ashlar::keys::content, ashlar::keys::inodelk_count,
+                            ashlar::keys::link_count, recovery_keys::unverified_since,
+                            recovery_keys::token, recovery_keys::survivals, keys::last_targets})
     dict.erase(key);
 }
 

@@ -6,7 +6,6 @@
 #include "core/process.h"
 #include "core/reached.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery/trusted_checkpoint.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -92,7 +91,7 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
 
 void GoodReplicas::request(Dict& xdata) const {
   group_.names().request(xdata);
-  trusted_checkpoint::request(xdata);
+  recovery_keys::request(xdata);
   xdata.set_int(lost_writes::loss_key, 1);
 }
 

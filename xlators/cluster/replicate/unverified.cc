@@ -1,6 +1,7 @@
 // Decides which replicas on unverified bricks to distrust, and blames them.
 #include "xlators/cluster/replicate/unverified.h"
 
+#include "core/invariant.h"
 #include "core/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/recovery/requests.h"
@@ -21,22 +22,8 @@ cluster::Ranking ranking_of(const ReplicaStates& seen) {
   return cluster::Ranking(states);
 }
 
-/// Whether a rival has other content, and a later checkpoint that has covered the last write to
-/// both replicas. That rival has lost nothing, so if it is shorter, the file has been truncated.
-/// The evidence is the mtime, because a rename alters the ctime before any blame is stored.
-/// A brick whose clock is suspect reports the checkpoint 0.
-bool is_superseded(const ReplicaStates& seen, ChildSet rivals, std::size_t child) {
-  const Iatt& own = seen[child]->stat;
-  const std::int64_t own_checkpoint_s = seen[child]->brick.checkpoint_s;
-  const ChildSet intact = rivals.where([&](std::size_t rival) {
-    const Iatt& other = seen[rival]->stat;
-    const std::int64_t checkpoint_s = seen[rival]->brick.checkpoint_s;
-    return other.mtime != own.mtime && other.ctime >= own.ctime &&
-           checkpoint_s > own_checkpoint_s && checkpoint_s >= std::max(own.mtime, other.mtime).sec;
-  });
-  return own_checkpoint_s != 0 && !intact.empty();
-}
-
+/// The rivals have the same rank, so each has everything that was promised. Sizes and times only
+/// choose among the states that nothing has promised.
 std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeType type) {
   // A sync covers the attributes too, but a replica that misses it is blamed only for the content.
   const Witnesses witnesses = witnesses_of(seen);
@@ -48,7 +35,6 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
     // If heal restores a name, it blames the replicas that lack it. The one with the name must then
     // be unblamed.
     return std::tuple(!unsynced.contains(child), stat.nlink > 0,
-                      type != ChangeType::data || !is_superseded(seen, rivals, child),
                       type == ChangeType::data ? stat.size : 0, stat.ctime,
                       seen[child]->brick.checkpoint_s);
   };
@@ -90,6 +76,9 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaS
   const Witnesses witnesses = witnesses_of(seen);
   const ChildSet sources = possible_sources(group, witnesses, type);
   Judgement judgement = judge_unverified(seen, sources, group.arbiters(), type);
+  const ChildSet rivals = sources - group.arbiters(), kept = rivals - judgement.distrusted;
+  invariant(kept.empty() || ranking_of(seen).best(rivals).contains(kept),
+            "no replica overwrites one on a brick that prevails over its own");
   // A dispute must not be stored here. Heal takes two replicas that blame each other for equally
   // good, unless the thin arbiter backs the blame of one.
   if (judgement.is_disputed && group.thin_arbiter() != nullptr) {
@@ -163,10 +152,17 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
     judgement.is_disputed = reverted.contains(rivals);
     return judgement;
   }
-  // Once a second brick has lost power, only synced changes are promised, and the rival has them.
-  // Otherwise the choice between two unverified replicas would itself make the object wait.
-  const bool is_reverted = ranking.reverted().contains(rivals);
-  if (rivals.size() == 1 && (ranking.unverified().size() == 1 || is_reverted)) {
+  if (const ChildSet outlived = candidates & ranking.below(ranking.best(rivals).front());
+      !outlived.empty()) {
+    reached("replicate: a replica yields to one whose brick has outlived its own");
+    Judgement judgement = judge_unverified(seen, candidates - outlived, arbiters, type);
+    judgement.distrusted |= outlived;
+    return judgement;
+  }
+  // Once a second brick has lost power, and no later than this one, the rival has all that is
+  // promised. Otherwise the choice between two unverified replicas would itself cause a wait.
+  const bool is_behind = ranking.rank_of(rivals.front()) > lost_power_rank;
+  if (rivals.size() == 1 && (ranking.unverified().size() == 1 || is_behind)) {
     const ChildSet down = seen[rivals.front()]->down - arbiters;
     if (!(down - accused(witnesses_of(seen), type)).empty())
       return {.distrusted = candidates, .must_wait = true};

@@ -15,18 +15,17 @@ struct Judgement {
   ChildSet distrusted;
   /// Directories whose names must be merged, because none of them is better than the others.
   ChildSet merged;
-  /// The only candidate is the only unverified replica, and a brick that may know better is down.
+  /// The only candidate has lost more than the other bricks, and one that may know better is down.
   bool must_wait = false;
   /// The distrusted replicas are on reverted bricks, and only their blame excludes the others. That
   /// blame may have been healed long ago, or may be valid, so neither side may overwrite the other.
   bool is_disputed = false;
 };
 
-/// A verified replica beats every unverified one. If all are unverified, each of them has
-/// everything that was synced, and the rule is to keep as much of the rest as possible: the largest
-/// file, the latest attributes, and the files in all directories. All clients reach the same
-/// judgement. A deleted replica ranks below one with a name, and one on a brick that has gone back
-/// in time below all others.
+/// The replicas on the bricks with the best rank beat the others; see rank_bricks(). If these are
+/// unverified, each of them has everything that was promised, and the rule is to keep as much of
+/// the rest as possible: the largest file, the latest attributes, and the files in all directories.
+/// A deleted replica ranks below one with a name. All clients reach the same judgement.
 Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, ChildSet arbiters,
                            ChangeType type);
 

@@ -406,6 +406,7 @@ Result<DictReply> Index::track(Call& call, F& op, const InodePtr& inode) {
   const Plan plan = plan_of(op.flags, op.dict, op.xdata);
   if (plan.is_empty()) return next(call, op);
   if (!inode) return raise(Errno::inval, "the request names no object");
+  if (plan.is_raised[pending_index] || plan.is_raised[dirty_index]) peer_counts_.record_change();
   const InodePtr keep = inode;
   IndexedInode& state = state_of(*keep);
   std::lock_guard lock(state.mutex);
@@ -628,6 +629,11 @@ Result<Write::Reply> Index::fop(Call& call, Write& op) {
   return next(call, op);
 }
 
+Result<Rename::Reply> Index::fop(Call& call, Rename& op) {
+  peer_counts_.record_change();
+  return next(call, op);
+}
+
 Result<Put::Reply> Index::fop(Call& call, Put& op) {
   recovery_.store_if_due();
   return next(call, op);
@@ -639,16 +645,23 @@ Result<Setxattr::Reply> Index::fop(Call& call, Setxattr& op) {
   return Setxattr::Reply{};
 }
 
+/// May suspend. errors  as PeerCounts::answer()
+Result<Ipc::Reply> Index::exchange_counts(const Ipc& op) {
+  // A handshake must not wait for the disk.
+  if (!PeerCounts::is_handshake(op)) finalize_withdrawals();
+  TRY(PeerCounts::Answer answer, peer_counts_.answer(op));
+  // Any client may send a query, so its content must have no effect.
+  recovery_.exchange_survivals(op.op == peer_counts::query_ipc ? Dict() : op.xdata,
+                               answer.is_new_absence, answer.reply.xdata, nursery_);
+  return std::move(answer.reply);
+}
+
 /// Answers lag::check_ipc with the first entries of the heal index.
 Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   constexpr std::uint64_t entry_bytes = 256;  // at least the size of an entry in a listing
   if (op.op == recovery_keys::trim_recent_ipc && recovery_.is_started())
     recovery_.compare_clocks(op.xdata);
-  if (PeerCounts::is_request(op)) {
-    // A handshake must not wait for the disk.
-    if (!PeerCounts::is_handshake(op)) finalize_withdrawals();
-    return peer_counts_.answer(op);
-  }
+  if (PeerCounts::is_request(op)) return exchange_counts(op);
   if (op.op != lag::check_ipc) return next(call, op);
   Ipc::Reply reply;
   if (const auto since = recovery_.unverified_since())

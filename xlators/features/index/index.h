@@ -11,7 +11,6 @@
 #include "peer_counts.h"
 #include "protocol/brick/own_damage.h"
 #include "protocol/keys.h"
-#include "protocol/recovery/trusted_checkpoint.h"
 #include "recovery.h"
 #include "watchlist.h"
 #include "xlators/features/index/deferred_entries.h"
@@ -93,6 +92,7 @@ class Index final : public Xlator {
   Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Getxattr::Reply> fop(Call& call, Getxattr& op) override;
   Result<Write::Reply> fop(Call& call, Write& op) override;
+  Result<Rename::Reply> fop(Call& call, Rename& op) override;
   Result<Setxattr::Reply> fop(Call& call, Setxattr& op) override;
   Result<Ipc::Reply> fop(Call& call, Ipc& op) override;
   // virtual_directories.cc
@@ -153,21 +153,23 @@ class Index final : public Xlator {
   /// rules that out for a power loss, and higher counts reveal an earlier snapshot of the disk.
   /// cost  0, or 1 commit of the journal. Suspends.
   void finalize_withdrawals();
+  Result<Ipc::Reply> exchange_counts(const Ipc& op);
   /// Sends the fop down by `send`, and adds recovery_keys::unverified_since where it is asked for.
   template <class F, class Send>
   Result<typename F::Reply> with_recovery_state(F& op, Send send) {
-    const bool needs_trust = trusted_checkpoint::is_requested(op.xdata);
     const bool is_asked = op.xdata.erase(recovery_keys::unverified_since);
     // The state is read before the fop too: the fop may miss the blame that replaces this state.
     std::optional<std::int64_t> since = recovery_.unverified_since();
+    std::optional<Survivals> survivals = recovery_.survivals();
     Result<typename F::Reply> reply = send();
-    if (!since) since = recovery_.unverified_since();
+    if (!since)
+      std::tie(since, survivals) = std::pair(recovery_.unverified_since(), recovery_.survivals());
     if (reply && reply->xdata.contains(disperse_keys::checkpointed_at))
       reply->xdata.set_int(disperse_keys::checkpointed_at, recovery_.stored_checkpoint_s());
     if (!is_asked || !since) return reply;
     Dict& xdata = reply ? reply->xdata : reply.error().xdata;
-    xdata.set_int(recovery_keys::unverified_since,
-                  needs_trust ? recovery_.as_trusted_checkpoint(*since) : *since);
+    xdata.set_int(recovery_keys::unverified_since, *since);
+    if (survivals) xdata.set_int(recovery_keys::survivals, survivals->encode());
     xdata.set_int(recovery_keys::token, recovery_.token());
     return reply;
   }

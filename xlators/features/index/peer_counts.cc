@@ -18,6 +18,8 @@ constexpr std::size_t pairs_max = 1024, pair_name_bytes_max = 1024;
 constexpr std::int64_t peer_count_max = std::int64_t{1} << 62;
 /// Every node's self-heal daemon asks for renewals, and each renewal costs a flush.
 constexpr Nanos renewal_interval_min = std::chrono::minutes(1);
+/// After a change, the flushes are worth more: they reveal a snapshot that lacks it.
+constexpr Nanos busy_renewal_interval_min = std::chrono::seconds(30);
 constexpr Nanos step_interval_min = std::chrono::seconds(5);
 /// A brick reserves this many counts with one write, and steps through them in memory.
 constexpr std::int64_t counts_per_range = 1024;
@@ -81,7 +83,8 @@ std::string PeerCounts::encode(const std::map<std::string, Pair>& pairs) const {
 }
 
 bool PeerCounts::is_request(const Ipc& op) {
-  return op.op == peer_counts::query_ipc || op.op == peer_counts::update_ipc;
+  return op.op == peer_counts::query_ipc || op.op == peer_counts::update_ipc ||
+         op.op == Survivals::absence_ipc;
 }
 
 bool PeerCounts::is_handshake(const Ipc& op) {
@@ -92,7 +95,7 @@ void PeerCounts::outdate() {
   for (auto& [name, pair] : pairs_) pair.is_outdated = true;
 }
 
-Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
+Result<PeerCounts::Answer> PeerCounts::answer(const Ipc& op) {
   if (path_.empty()) return fail(Errno::nosys);
   const std::string name(op.xdata.get_text(peer_counts::pair).value_or(""));
   const Counts of_peer{.own = op.xdata.get_int(peer_counts::own).value_or(0),
@@ -100,8 +103,11 @@ Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
   if (!is_pair_name(name) || name == "end" || name == "first-set" || !is_peer_count(of_peer.own) ||
       !is_peer_count(of_peer.seen))
     return fail(Errno::inval, {}, "the request has no valid pair of bricks or counts");
-  if (pairs_.size() >= pairs_max && !pairs_.contains(name))
+  if (std::max(pairs_.size(), absent_.size()) >= pairs_max && !pairs_.contains(name))
     return fail(Errno::inval, {}, path_ + " has too many peers; stop the brick and empty the file");
+  if (op.op == Survivals::absence_ipc)
+    return Answer{.reply = {}, .is_new_absence = absent_.insert(name).second};
+  absent_.erase(name);
   Occasion occasion = Occasion::handshake;
   if (op.xdata.contains(peer_counts::step)) occasion = Occasion::step;
   if (op.xdata.contains(peer_counts::renew)) occasion = Occasion::renewal;
@@ -112,13 +118,19 @@ Result<Ipc::Reply> PeerCounts::answer(const Ipc& op) {
   reply.xdata.set_int(peer_counts::seen, pair.wanted.seen);
   if (is_raise_due(pair, occasion) || is_step_due(pair, occasion) || pair.needs_store())
     reply.xdata.set_int(peer_counts::is_due, 1);
-  return reply;
+  return Answer{.reply = std::move(reply)};
 }
 
 /// Whether the peer may have seen the counts of a brick that this one has replaced.
 bool PeerCounts::may_inherit_count(std::string_view name) const {
   if (predates_counts_) return false;
-  const std::string_view peer = name.substr(name.rfind('/') + 1);
+  // A disk with the counts of another brick of the volume is that brick's, or a copy of it.
+  const std::string_view brick = name.substr(0, name.rfind('/') + 1);
+  const std::string_view volume = name.substr(0, name.find('/') + 1);
+  for (const auto& [other, pair] : pairs_)
+    if (pair.stored.own != 0 && other.starts_with(volume) && !other.starts_with(brick))
+      return false;
+  const std::string_view peer = name.substr(brick.size());
   return first_set_.empty() || fmt::format(",{},", first_set_).contains(fmt::format(",{},", peer));
 }
 
@@ -130,6 +142,8 @@ std::optional<std::int64_t> PeerCounts::own_count(std::string_view name, const P
 
 bool PeerCounts::is_raise_due(const Pair& pair, Occasion occasion) const {
   if (!pair.raised_at || pair.is_outdated) return true;
+  if (occasion == Occasion::step && changed_at_ >= *pair.raised_at)
+    return lane_.now() - *pair.raised_at >= busy_renewal_interval_min;
   const bool is_wanted =
       occasion == Occasion::renewal || (occasion == Occasion::step && pair.steps_left == 0);
   return is_wanted && lane_.now() - *pair.raised_at >= renewal_interval_min;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "core/xlator.h"
@@ -34,8 +35,16 @@ class PeerCounts {
   static bool is_handshake(const Ipc& op);
   /// Makes the next exchange with each peer raise the count, however recent the last raise is.
   void outdate();
+  /// To be called for each change that heal would undo if it took an earlier snapshot of the disk
+  /// for one that has only lost power. The daemon's steps then raise the counts soon.
+  void record_change() { changed_at_ = lane_.now(); }
+
+  struct Answer {
+    Ipc::Reply reply;
+    bool is_new_absence = false;  ///< It is the first report since the bricks have last met.
+  };
   /// Suspends. errors  inval: the request is malformed · nosys: load() has not been called
-  Result<Ipc::Reply> answer(const Ipc& op);
+  Result<Answer> answer(const Ipc& op);
 
  private:
   struct Counts {
@@ -75,6 +84,8 @@ class PeerCounts {
   std::string first_set_;
   bool has_store_failed_ = false;
   std::map<std::string, Pair> pairs_;
+  std::set<std::string> absent_;  ///< The pairs whose other brick has been reported as absent.
+  Nanos changed_at_ = Nanos::min();
   Mutex storing_;
 };
 

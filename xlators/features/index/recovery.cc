@@ -52,6 +52,7 @@ Result<Void> Recovery::start(Settings settings, Nursery& nursery) {
   has_synced_ = last && is_complete;
   const bool has_crashed = last && last->has_lost_cache(record_.mount);
   continue_epochs(last, has_crashed);
+  continue_survivals(last, has_crashed);
   if (has_crashed)
     log_.warning(
         "the brick did not stop cleanly and its file system has been mounted again, or a sync of "
@@ -153,6 +154,7 @@ void Recovery::become_unverified() {
   record_.is_unverified = true;
   record_.seconds_left = record_.compared = 0;
   record_.token = static_cast<std::int64_t>(lane_.random() >> 1 | 1);
+  freeze_survivals();
 }
 
 /// The record's own checkpoint is no bound, because a backup may have copied files before it.
@@ -182,7 +184,8 @@ Result<Void> Recovery::checkpoint(const Dict& command) {
 /// The caller holds the mutex.
 Result<Void> Recovery::sync() {
   check_clock();
-  const std::int64_t began_s = lane_.wall_time().sec;
+  const std::int64_t began_s = lane_.wall_time().sec, token = record_.token;
+  const std::optional<Survivals> survivals = wanted_survivals_;
   Ipc begin{.op = recovery_keys::begin_period_ipc};
   if (const auto begun = settings_.ask_storage(begin); !begun && begun.error() != Errno::nosys)
     log_.warning("cannot announce the checkpoint to the brick's storage: {}",
@@ -195,6 +198,7 @@ Result<Void> Recovery::sync() {
     has_synced_ = true;
     if (has_new_epoch) record_.epochs.first_unsynced = record_.epochs.current;
     if (!record_.is_unverified) record_.checkpoint_s = began_s;
+    if (record_.token == token) record_.survivals = survivals;  // unless it was found reverted
     return Void{};
   }
   log_.error(
@@ -203,6 +207,7 @@ Result<Void> Recovery::sync() {
       "bricks",
       settings_.directory, describe(synced));
   become_unverified();
+  has_failed_sync_ = true;
   ++record_.epochs.current;  // the failure may also concern a write during the sync
   if (sync_written_fragments())
     record_.epochs.first_unsynced = record_.epochs.current;
@@ -289,10 +294,6 @@ void Recovery::notice_clock_jump(Nursery& nursery) {
     const std::lock_guard turn(mutex_);
     if (!record_.is_stopped) store();
   });
-}
-
-std::int64_t Recovery::as_trusted_checkpoint(std::int64_t since_s) const {
-  return record_.is_clock_suspect && since_s != peer_counts::reverted_checkpoint_s ? 0 : since_s;
 }
 
 void Recovery::suspect_clock(std::string_view reason) {
@@ -404,7 +405,8 @@ Result<Void> Recovery::run_command(const Call& call, const Dict& xattrs) {
   if (!record_.is_unverified) return Void{};
   if (xattrs.get_int(recovery_keys::verified) != record_.token)
     return fail(Errno::again, {}, "the brick may have lost more since the comparison began");
-  record_.is_unverified = false;
+  record_.is_unverified = has_failed_sync_ = false;
+  restart_survivals();
   record_.epochs.forget_losses();  // the daemon has marked the suspect fragments as failed
   record_.seconds_left = record_.compared = 0;
   Result<Void> synced = sync();

@@ -54,8 +54,11 @@ class Recovery {
   std::optional<std::int64_t> unverified_since() const {
     return record_.is_unverified ? std::optional(record_.checkpoint_s) : std::nullopt;
   }
-  /// Converts a result of unverified_since() for trusted_checkpoint::request().
-  std::int64_t as_trusted_checkpoint(std::int64_t since_s) const;
+  /// The counts that the brick's last checkpoint vouches for.
+  const std::optional<Survivals>& survivals() const { return record_.survivals; }
+  /// Follows the peer's counts if the request has them, and adds this brick's to the reply. If that
+  /// or the peer's absence raises a count, a checkpoint in `nursery` stores it.
+  void exchange_survivals(const Dict& request, bool is_peer_absent, Dict& reply, Nursery& nursery);
   /// The checkpoint that a recovery would find, or 0 if an earlier process may have left changes
   /// that no checkpoint has covered.
   std::int64_t stored_checkpoint_s() const { return has_synced_ ? stored_checkpoint_s_ : 0; }
@@ -91,6 +94,11 @@ class Recovery {
   Result<DictReply> list_changes(const Dict& request);
   Result<ChangedObjects> find_changes(const ChangeScan& scan);
 
+  // survivals.cc
+  void continue_survivals(const std::optional<RecoveryRecord>& last, bool has_crashed);
+  void freeze_survivals();
+  void restart_survivals();
+
   Lane& lane_;
   const Log& log_;
   Settings settings_;
@@ -106,6 +114,10 @@ class Recovery {
   /// The checkpoint of the previous process, until a daemon has compared this process's clock. A
   /// clock that is ahead must not date a later one, because a reboot can correct it unnoticed.
   std::optional<std::int64_t> trusted_checkpoint_s_;
+  std::optional<Survivals> wanted_survivals_;  ///< The next checkpoint makes these the record's.
+  Survivals best_of_set_;                      ///< Those that a verified brick would have.
+  bool is_storing_survivals_ = false;
+  bool has_failed_sync_ = false;  ///< Since the brick was last verified.
 };
 
 }  // namespace ashlar

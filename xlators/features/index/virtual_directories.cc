@@ -150,6 +150,7 @@ void Index::look_up_types(const Call& call, std::vector<DirEntry>& entries) {
 // --- Cleaning -----------------------------------------------------------------------------------
 
 Result<Unlink::Reply> Index::fop(Call& call, Unlink& op) {
+  peer_counts_.record_change();
   const VirtualDirectory* parent = virtual_of(op.loc.parent);
   if (!parent) return next(call, op);
   const VirtualDirectory own = *parent;
@@ -185,6 +186,7 @@ Result<Void> Index::remove_entry(const VirtualDirectory& parent, const std::stri
 }
 
 Result<Rmdir::Reply> Index::fop(Call& call, Rmdir& op) {
+  peer_counts_.record_change();
   const VirtualDirectory* parent = virtual_of(op.loc.parent);
   if (!parent) return next(call, op);
   const VirtualDirectory own = *parent;

@@ -5,7 +5,9 @@
 #include <array>
 #include <memory>
 
+#include "core/reached.h"
 #include "protocol/recovery/requests.h"
+#include "protocol/recovery/survivals.h"
 #include "xlators/protocol/client/client.h"
 
 namespace ashlar::client {
@@ -15,6 +17,10 @@ namespace {
 constexpr Nanos slow_exchange_wait = std::chrono::seconds(2);
 /// A brick that is resumed from a snapshot of its memory is noticed if the snapshot is this old.
 constexpr Nanos count_step_interval = std::chrono::seconds(10);
+/// A shorter absence is not worth a checkpoint of the other bricks.
+constexpr Nanos reconnect_grace = std::chrono::seconds(1);
+/// A server that loses power closes no connection. A false report costs only a checkpoint.
+constexpr Nanos step_answer_wait = std::chrono::seconds(5);
 
 Dict occasion_of(KeyName key) {
   Dict xdata;
@@ -28,12 +34,17 @@ struct CountExchange::Side {
   ProtocolClient* client = nullptr;
   ConnectionPtr connection;
   const Side* peer = nullptr;
-  Dict counts;  ///< The brick's last reply.
+  Dict counts;                            ///< The brick's last reply.
+  std::optional<std::int64_t> told = {};  ///< The peer's Survivals, as the brick has received them.
 
   std::optional<std::int64_t> own() const { return counts.get_int(peer_counts::own); }
   std::int64_t seen() const { return counts.get_int(peer_counts::seen).value_or(0); }
   bool is_behind() const { return own().value_or(peer->seen()) < peer->seen(); }
-  bool is_current() const { return !counts.contains(peer_counts::is_due) && own() == peer->seen(); }
+  std::optional<std::int64_t> survivals() const { return counts.get_int(recovery_keys::survivals); }
+  bool is_current() const {
+    return !counts.contains(peer_counts::is_due) && own() == peer->seen() &&
+           (peer->survivals() == told || peer->survivals() == survivals());
+  }
 };
 
 void CountExchange::handshake_accepted(const Dict& reply) {
@@ -51,6 +62,7 @@ std::vector<CountExchange*> CountExchange::connected_peers() const {
 Result<Void> CountExchange::greet(Connection& connection) {
   if (!is_known_ || client_.set_ == nullptr || client_.nursery_.is_closing()) return Void{};
   connection_ = ConnectionPtr(&connection);
+  record_answer();
   struct Progress {
     std::size_t running = 0;
     bool is_checked = false;
@@ -112,6 +124,8 @@ void CountExchange::exchange_with(const CountExchange& peer, const Dict& occasio
         parallel(std::array{&here, &there},
                  [&](const Side* side) { return send(*side, request, occasion); });
     if (!replies[0] || !replies[1]) return;
+    here.told = there.survivals();
+    there.told = here.survivals();
     here.counts = *replies[0];
     there.counts = *replies[1];
     if (!here.is_behind() && !there.is_behind()) on_checked();
@@ -122,12 +136,15 @@ void CountExchange::exchange_with(const CountExchange& peer, const Dict& occasio
 Result<Dict> CountExchange::send(const Side& side, std::uint32_t request, const Dict& occasion) {
   ProtocolClient& client = *side.client;
   Ipc op{.op = request, .xdata = occasion};
-  op.xdata.set_text(peer_counts::pair, fmt::format("{}/{}/{}", client.volume_id_, client.name(),
-                                                   side.peer->client->name()));
+  op.xdata.set_text(peer_counts::pair, client.counts_.name_of_pair(side.peer->client->counts_));
+  if (const auto survivals = side.peer->survivals())
+    op.xdata.set_int(recovery_keys::survivals, *survivals);
   op.xdata.set_int(peer_counts::own, side.peer->own().value_or(0));
   op.xdata.set_int(peer_counts::seen, side.peer->seen());
   Call call;
+  if (occasion.contains(peer_counts::step)) client.counts_.expect_answer(step_answer_wait);
   Result<Ipc::Reply> reply = client.exchange(side.connection, call, op);
+  if (side.connection->is_open()) client.counts_.record_answer();
   if (reply) return std::move(reply->xdata);
   if (reply.error() == Errno::inval)
     client.log_.warning("brick {} rejects the counts of its set: {}",
@@ -137,6 +154,60 @@ Result<Dict> CountExchange::send(const Side& side, std::uint32_t request, const 
     side.connection->close(Error(Errno::notconn, client.name(),
                                  "the brick has gone back in time, and awaits self-heal"));
   return std::unexpected(reply.error());
+}
+
+std::string CountExchange::name_of_pair(const CountExchange& peer) const {
+  return fmt::format("{}/{}/{}", client_.volume_id_, client_.name(), peer.client_.name());
+}
+
+// --- Absence ------------------------------------------------------------------------------------
+
+/// Each failed attempt reports the absence to the bricks that have connected since the last one.
+void CountExchange::disconnected() {
+  connection_ = {};
+  expect_answer(reconnect_grace);
+}
+
+void CountExchange::record_answer() {
+  ++answers_;
+  informed_.clear();
+}
+
+void CountExchange::expect_answer(Nanos within) {
+  if (client_.set_ == nullptr || client_.is_stopping_ || client_.nursery_.is_closing()) return;
+  client_.nursery_.spawn([this, within, answers = answers_] {
+    if (this_fiber::sleep_for(within) != Wake::canceled && answers == answers_) report_absence();
+  });
+}
+
+/// A brick that has counted the absence before does not do so again, and can then fall behind the
+/// others. The second request makes up for that. Errors do not matter: the self-heal daemons report
+/// the absence too. Suspends.
+void CountExchange::report_absence() {
+  std::erase_if(informed_, [](const ConnectionPtr& one) { return !one->is_open(); });
+  const std::vector<CountExchange*> peers = connected_peers();
+  const auto is_informed = [&](const CountExchange* peer) {
+    return std::ranges::contains(informed_, peer->connection_);
+  };
+  if (std::ranges::all_of(peers, is_informed)) return;
+  reached("a client tells the bricks of a set that one of them is absent");
+  informed_.clear();
+  for (const CountExchange* peer : peers) informed_.push_back(peer->connection_);
+  std::optional<std::int64_t> highest;
+  const auto tell = [&](CountExchange* peer) -> std::optional<std::int64_t> {
+    const ConnectionPtr connection = peer->connection_;
+    if (!connection) return std::nullopt;
+    Ipc op{.op = Survivals::absence_ipc};
+    op.xdata.set_text(peer_counts::pair, peer->name_of_pair(*this));
+    if (highest) op.xdata.set_int(recovery_keys::survivals, *highest);
+    Call call;
+    const Result<Ipc::Reply> reply = peer->client_.exchange(connection, call, op);
+    return reply ? reply->xdata.get_int(recovery_keys::survivals) : std::nullopt;
+  };
+  const std::uint64_t answers = answers_;
+  const auto [least, most] = std::ranges::minmax(parallel(peers, tell));
+  highest = most;
+  if (least != most && answers == answers_) (void)parallel(peers, tell);
 }
 
 }  // namespace ashlar::client

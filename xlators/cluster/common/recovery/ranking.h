@@ -28,6 +28,14 @@ class Ranking {
   /// The unverified bricks that still have what they had synced.
   ChildSet with_power_loss() const { return unverified_ - reverted_; }
 
+  BrickRank rank_of(std::size_t child) const {
+    return unverified_.contains(child) ? ranks_[child] : verified_rank;
+  }
+  /// The bricks over which the child prevails.
+  ChildSet below(std::size_t child) const {
+    return unverified_.where([&](std::size_t other) { return ranks_[other] > rank_of(child); });
+  }
+
   /// Those of `children` over which none of the others prevails.
   ChildSet best(ChildSet children) const {
     if (!unverified_.contains(children)) return children - unverified_;

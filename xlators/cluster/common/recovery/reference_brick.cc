@@ -89,13 +89,13 @@ std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
   for (const Admitted admitted : {Admitted::none, Admitted::unfilled, Admitted::quorum})
     if (valid.empty()) valid = find_valid(survey, locks, admitted);
   if (valid.empty()) return std::nullopt;
-  // The absent bricks may have the rest of a file that a verified brick has acknowledged.
-  const ChildSet unverified = survey.ranking.unverified();
-  if (bricks_ != group_.all() && !(valid - unverified).empty()) valid -= unverified;
+  // The absent bricks may have the rest of a file that a brick with a better rank has kept.
+  if (bricks_ != group_.all()) valid = survey.ranking.best(valid);
   const auto drawbacks = [&](std::size_t brick) {
     std::size_t hidden = 0, lost = 0, dropped = 0, partial = 0, other_links = 0, names = 0;
     Remains emptied = Remains::whole;
-    std::pair<std::int64_t, std::int64_t> age;  // the negated ctime of the newest emptied file
+    // The negated ctime of the newest emptied file. No such file has been promised any content.
+    std::pair<std::int64_t, std::int64_t> age;
     for (const auto& [gfid, object] : survey.objects) {
       const std::size_t count = survey.count_names(brick, gfid);
       const bool is_named = count > 0 || object.holders.contains(brick);
@@ -120,7 +120,7 @@ std::optional<NameRecovery::Choice> NameRecovery::choose_reference(
                       age,      // Either way one would, and the newer file has replaced the other.
                       dropped,  // A usable object would be deleted.
                       // A link that was not found would not reach the other bricks.
-                      other_links, unverified.contains(brick), keeps_nothing, partial,
+                      other_links, survey.ranking.rank_of(brick), keeps_nothing, partial,
                       // Clients may have seen the state of a quorum. Without back references, it
                       // can also be that of a rename of which heal has only added the new name.
                       !(survey.has_back_references && is_quorum(alike)), names);

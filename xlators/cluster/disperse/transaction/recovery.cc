@@ -88,7 +88,10 @@ bool HeldLock::may_be_completed(const SyncPoint& point) const {
   ChildSet having, targets;
   for (const std::size_t child : answered_ - unknown()) {
     const Fragment& one = fragments_[child];
-    if (!one.is_unharmed() || (claim_of(child) != point && one.durable != point)) continue;
+    // A brick that has outlived another has not shared its loss.
+    const bool has_outlived = !(group_.ranking().below(child) - group_.reverted()).empty();
+    const bool is_unharmed = one.is_unharmed() || (one.is_sound() && has_outlived);
+    if (!is_unharmed || (claim_of(child) != point && one.durable != point)) continue;
     having.add(child);
     targets |= group_.all() - one.left_behind.value_or(ChildSet());
   }

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -11,7 +10,7 @@
 
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
-#include "tests/unit/xlators/cluster/common/group_test.h"
+#include "tests/unit/xlators/cluster/common/backed_up_set.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 
 namespace ashlar {
@@ -20,92 +19,7 @@ namespace {
 using namespace std::chrono_literals;
 namespace fs = std::filesystem;
 
-class RevertedBrickTest : public GroupTest {
- public:
-  void with(const SimGroup::Plan& plan, const std::function<void()>& body) {
-    REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& simulated) {
-      group = &simulated;
-      mounted = simulated.start_client();
-      settle();
-      GroupClient client(*mounted, 1);
-      for (const char* name : {"rewritten", "removed", "renamed"})
-        make_file(client, name, "the old text");
-      settle();
-      body();
-      std::exchange(mounted, {})->stop();
-    }));
-  }
-  static void copy_tree(const std::string& from, const std::string& to) {
-    fs::remove_all(to);
-    // NOLINTNEXTLINE(bugprone-command-processor): cp keeps xattrs and hard links
-    ASSERT_EQ(std::system(fmt::format("cp -a '{}' '{}'", from, to).c_str()), 0);
-  }
-  std::string backup_of(std::size_t brick) const {
-    return backups.path() + '/' + std::to_string(brick);
-  }
-  void back_up(std::size_t brick) const { copy_tree(group->path(brick), backup_of(brick)); }
-  void restore(std::size_t brick) const { copy_tree(backup_of(brick), group->path(brick)); }
-  void restart(std::size_t brick, const std::function<void()>& meanwhile = [] {}) const {
-    group->stop(brick);
-    meanwhile();
-    group->start(brick);
-    settle();
-  }
-  std::string index_file(std::size_t brick, const char* name) const {
-    return group->path(brick) + "/.glusterfs/indices/" + name;
-  }
-  /// The numbers of the bricks that are marked as reverted.
-  std::string reverted() const {
-    std::string numbers;
-    for (std::size_t brick = 0; brick < group->size(); ++brick) {
-      const RecoveryRecord record = read_recovery_record(BrickXattrs::of_served_brick(), AT_FDCWD,
-                                                         index_file(brick, "recovery").c_str())
-                                        .value();
-      if (record.is_unverified && record.checkpoint_s == peer_counts::reverted_checkpoint_s)
-        numbers += std::to_string(brick);
-    }
-    return numbers;
-  }
-  void rewrite(const std::string& text) const {
-    GroupClient client(*mounted, 1);
-    const FdPtr fd = open_file(client, "rewritten");
-    ASSERT_TRUE(fd);
-    EXPECT_TRUE(client.send(Ftruncate{.fd = fd}));
-    EXPECT_TRUE(client.write(fd, 0, text));
-    EXPECT_TRUE(client.send(Fsync{.fd = fd}));
-    settle();
-  }
-  void change() const {
-    GroupClient client(*mounted, 1);
-    make_file(client, "created", "new");
-    EXPECT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "removed")}));
-    EXPECT_TRUE(client.send(
-        Rename{.from = Loc::of(client.root(), "renamed"), .to = Loc::of(client.root(), "moved")}));
-    rewrite("new");
-  }
-  void expect_changes() const {
-    const auto fresh = group->start_client();
-    settle();
-    for (Graph* graph : {fresh.get(), mounted.get()}) {
-      GroupClient client(*graph, 2);
-      EXPECT_EQ(client.content("rewritten"), "new");
-      EXPECT_EQ(client.content("created"), "new");
-      EXPECT_EQ(client.content("moved"), "the old text");
-      EXPECT_FALSE(client.lookup("removed"));
-      EXPECT_FALSE(client.lookup("renamed"));
-    }
-    fresh->stop();
-  }
-  void run_daemon(Nanos time = 15s) const {
-    const auto daemon = start_daemon(*group);
-    this_fiber::sleep_for(time);
-    daemon->stop();
-  }
-
-  TemporaryBrick backups;
-  SimGroup* group = nullptr;
-  std::unique_ptr<Graph> mounted;
-};
+class RevertedBrickTest : public BackedUpSetTest {};
 
 TEST_F(RevertedBrickTest, IsAvoidedAtOnceAndHealedEachTime) {
   for (const SimGroup::Plan& plan :
@@ -222,32 +136,44 @@ TEST_F(RevertedBrickTest, YieldsToBricksThatHaveLostPower) {
   });
 }
 
-/// No daemon raises the counts, so the brick is taken for one that has only lost power. So is a
-/// brick that lost an unsynced truncation with its power, long before the others lost theirs.
-TEST_F(RevertedBrickTest, AnUnnoticedRevertDoesNotUndoATruncation) {
-  for (SimGroup::Plan plan :
-       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}}) {
-    SCOPED_TRACE(fmt::format("{} {}", plan.bricks, plan.has_arbiter));
-    plan.has_times = true;
-    with(plan, [&] {
-      back_up(0);
-      rewrite("new");
-      this_fiber::sleep_for(2min);
-      for (std::size_t brick = 0; brick < plan.bricks; ++brick) group->cut_power(brick);
-      restore(0);
-      group->start_all();
-      settle();
-      ASSERT_EQ(reverted(), "");
-      // The rename gives all replicas the same ctime.
-      GroupClient client(*mounted, 2);
-      ASSERT_TRUE(client.send(Rename{.from = Loc::of(client.root(), "rewritten"),
-                                     .to = Loc::of(client.root(), "moved")}));
-      EXPECT_EQ(client.content("moved"), "new");
-      run_daemon();
-      for (const std::size_t brick : {0U, 1U})
-        EXPECT_EQ(read_file(group->path(brick) + "/moved"), "new");
-    });
-  }
+/// The daemon's timer is far away, so only the changes make the bricks raise their counts.
+TEST_F(RevertedBrickTest, ARecentSnapshotUndoesNothingAfterAPowerLossOfAll) {
+  for (const SimGroup::Plan& plan :
+       std::vector<SimGroup::Plan>{{}, {.bricks = 2}, {.has_arbiter = true}})
+    for (const bool only_removes : {false, true})
+      with(plan, [&] {
+        SCOPED_TRACE(fmt::format("{} {} {}", plan.bricks, plan.has_arbiter, only_removes));
+        const auto daemon = group->start_client(
+            {{"iam-self-heal-daemon", "on"}, {"node-uuid", SimGroup::node_uuid}});
+        this_fiber::sleep_for(65s);
+        back_up(0);
+        GroupClient client(*mounted, 2);
+        ASSERT_TRUE(client.send(Unlink{.loc = Loc::of(client.root(), "removed")}));
+        if (!only_removes) rewrite("new");
+        this_fiber::sleep_for(41s);
+        daemon->stop();
+        for (std::size_t brick = 0; brick < plan.bricks; ++brick) group->cut_power(brick);
+        restore(0);
+        group->start_all();
+        settle();
+        EXPECT_EQ(reverted(), "0");
+        run_daemon();
+        EXPECT_FALSE(client.lookup("removed"));
+        for (const std::size_t brick : {0U, 1U})
+          EXPECT_EQ(read_file(group->path(brick) + "/rewritten"),
+                    only_removes ? "the old text" : "new");
+      });
+}
+
+TEST_F(RevertedBrickTest, AnOldCopyOfAnotherBrickIsNoticed) {
+  with({}, [&] {
+    restart(1, [&] { back_up(1); });
+    change();
+    restart(0, [&] { copy_tree(backup_of(1), group->path(0)); });
+    EXPECT_EQ(reverted(), "0");
+    run_daemon();
+    restart(1, [&] { expect_changes(); });
+  });
 }
 
 /// Without stamps from the clients, a brick whose clock is ahead has the later ctime too.

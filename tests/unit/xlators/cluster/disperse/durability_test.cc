@@ -732,17 +732,18 @@ TEST_F(DurabilityTest, ARollbackOfAcknowledgedWritesFailsTheNextFsync) {
   REQUIRE_BRICKS(simulate(11, small_group, [](SimGroup& group) {
     Scene scene(group, {{"background-heals", "0"}});
     settle();
-    // A rollback would wait for the third brick if one of the others were verified.
-    group.cut_power(0);
-    group.start(0);
+    // A rollback would wait for the third brick if one of the others were verified, or if the
+    // checkpoint that follows its absence had covered the write.
+    for (const std::size_t brick : {0U, 1U}) group.cut_power(brick);
+    group.start_all();
     settle();
-    group.cut_power(1);
-    this_fiber::sleep_for(1s);
+    Gate& stale = SimGroup::gate(*scene.graph, 1);
+    stale.before = [](std::string_view) { return Errno::notconn; };
     scene.write(100, 5000);
+    this_fiber::sleep_for(500ms);
     group.cut_power(2);
-    settle();
-    group.start(1);
-    settle();
+    this_fiber::sleep_for(700ms);
+    stale.before = {};
     const Result<Fsync::Reply> synced = scene.sync();
     ASSERT_TRUE(scene.client.content("f") == scene.content) << "the write is rolled back";
     EXPECT_FALSE(synced);

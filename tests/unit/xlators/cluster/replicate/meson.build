@@ -22,7 +22,7 @@ test('round-trips', executable('round_trips_test', '../common/round_trips_test.c
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('redundant-sets', executable('redundant_sets_test', '../common/atomic_put_test.cc', '../common/copy_range_test.cc',
   '../common/recent_changes_test.cc', '../common/replace_test.cc', '../common/reverted_brick_test.cc',
-  '../common/write_back_test.cc',
+  '../common/outlived_brick_test.cc', '../common/write_back_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 test('incomplete-replica', executable('incomplete_replica_test', 'incomplete_replica_test.cc',
   dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
