@@ -127,6 +127,8 @@ constexpr std::array features = {
     Feature{"idle", &Shape::has_idle_checkpoints, 25},
     Feature{"writers", &Shape::has_surviving_writers, 30,
             [](const Shape& shape) { return shape.guarantee == Guarantee::durability; }},
+    Feature{"batteries", &Shape::has_batteries, 40, has_outages},
+    Feature{"emptied", &Shape::has_emptied_bricks, 25, has_outages},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

@@ -6,7 +6,6 @@
 #include "core/process.h"
 #include "core/reached.h"
 #include "protocol/recovery/requests.h"
-#include "protocol/recovery/trusted_checkpoint.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -92,7 +91,7 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
 
 void GoodReplicas::request(Dict& xdata) const {
   group_.names().request(xdata);
-  trusted_checkpoint::request(xdata);
+  recovery_keys::request(xdata);
   xdata.set_int(lost_writes::loss_key, 1);
 }
 
@@ -101,7 +100,7 @@ ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
           .witness = Witness::read(group_.names(), reply.xdata),
           .is_bad = reply.xdata.contains(keys::bad_inode),
           .loss = lost_writes::loss_in(reply.xdata),
-          .unverified_since = recovery_keys::unverified_in(reply.xdata),
+          .brick = BrickState::read(reply.xdata),
           .down = group_.all() - group_.up() - group_.lead().given_up()};
 }
 
