@@ -7,9 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "core/graph_walk.h"
 #include "core/reached.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"
+#include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/mount/front/volume_sync.h"
 
 namespace ashlar::sim {
@@ -33,6 +35,7 @@ class SurvivingWriter {
   Result<Void> copy_through_power_loss();
   Result<Void> copy_through_failures_in_turn();
   Result<Void> sync_lost_attributes();
+  Result<Void> sync_after_uneven_checkpoints();
   Result<Void> sync_closed_file();
   Result<Void> end_before_power_loss();
   Result<Void> append_to_full_disks();
@@ -197,6 +200,26 @@ Result<Void> SurvivingWriter::sync_lost_attributes() {
   return Void{};
 }
 
+/// Of replicas that have lost power together, recovery prefers the longest.
+Result<Void> SurvivingWriter::sync_after_uneven_checkpoints() {
+  TRY_VOID(write_next());
+  TRY_VOID(session_.send(Fsync{.fd = fd_}));
+  expect_power_loss();
+  TRY_VOID(session_.send(Ftruncate{.fd = fd_}));
+  for (Xlator* xlator : translators_of(session_.graph()))
+    if (auto* const brick = dynamic_cast<ledger::Brick*>(xlator); brick && random_.one_in(2))
+      TRY_VOID(brick->take_checkpoint(never));
+  cut_power(cluster_.volume().bricks());
+  if (!settle(cluster_)) return fail(Errno::timedout, "sim", "recovery does not finish");
+  reached("the power fails after the checkpoints of only some bricks");
+  if (!session_.send(Fsync{.fd = fd_})) return Void{};
+  const Using process(cluster_.client(1));
+  TRY(const Session::Place place, Session(cluster_, *process, surviving_owner).find(path_));
+  if (!place.stat || place.stat->size != 0)
+    cluster_.trace().wrong("{} has lost a truncation, although its fsync has succeeded", path_);
+  return Void{};
+}
+
 /// The client keeps no inode that it does not need.
 Result<Void> SurvivingWriter::sync_closed_file() {
   expect_power_loss();
@@ -258,10 +281,13 @@ Result<Void> SurvivingWriter::append_to_full_disks() {
 }  // namespace
 
 void outlive_power_losses(Cluster& cluster) {
-  constexpr std::array courses = {
-      &SurvivingWriter::copy_through_power_loss, &SurvivingWriter::copy_through_failures_in_turn,
-      &SurvivingWriter::sync_lost_attributes,    &SurvivingWriter::sync_closed_file,
-      &SurvivingWriter::end_before_power_loss,   &SurvivingWriter::append_to_full_disks};
+  constexpr std::array courses = {&SurvivingWriter::copy_through_power_loss,
+                                  &SurvivingWriter::copy_through_failures_in_turn,
+                                  &SurvivingWriter::sync_lost_attributes,
+                                  &SurvivingWriter::sync_closed_file,
+                                  &SurvivingWriter::end_before_power_loss,
+                                  &SurvivingWriter::append_to_full_disks,
+                                  &SurvivingWriter::sync_after_uneven_checkpoints};
   for (std::size_t course = 0; course < courses.size(); ++course) {
     const std::string path = fmt::format("survivor{}", course);
     if (!cluster.selection().admits(path)) continue;

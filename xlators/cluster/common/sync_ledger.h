@@ -193,7 +193,6 @@ class Account {
   Nanos unchecked_since = never;
   /// For a set: the children that cannot restore this client's changes since the last sync.
   MissedChanges missed;
-  bool is_redundant = false;  ///< It is the account of a brick in a replica set or a disperse set.
 
  private:
   /// Acknowledged changes of the object's data, attributes or names, through any fd, and how many
@@ -232,15 +231,6 @@ struct Ledger final : Slot {
   }
   std::size_t due_losses() const {
     return std::ranges::count_if(accounts, [](const auto& one) { return one.second.due_loss(); });
-  }
-  /// Whether a loss is due that other bricks may be unable to hide.
-  bool may_have_final_loss() const {
-    const auto is_weak = [](const auto& one) {
-      return (one.second.due_loss() && !one.second.is_redundant) ||
-             !one.second.missed.children().empty();
-    };
-    const std::size_t due = due_losses();
-    return due > 1 || (due == 1 && std::ranges::any_of(accounts, is_weak));
   }
   /// Grows whenever recent writes to `file`, whose ledger this is, may have been lost.
   /// cost  linear in the written shards after a crash, and otherwise in the accounts

@@ -108,7 +108,7 @@ void CheckpointWatch::cover(std::uint64_t changes, Nanos recorded_at) {
       account.record_checkpoint();
     }
     ledger::cancel_hidden_losses(client_.graph(), *inode);
-    if (account.has_unsynced_changes() || ledger::Ledger::of(*inode).may_have_final_loss())
+    if (account.has_unsynced_changes() || account.due_loss() != nullptr)
       kept_.push_back(inode);
     else
       known.last_change = 0;

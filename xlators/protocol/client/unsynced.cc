@@ -13,7 +13,6 @@ void UnsyncedChanges::record_change(const InodePtr& inode, bool has_attributes) 
   const Nanos now = client_.lane().now();
   has_attributes ? known.record_attribute_change(now) : known.record_change(now);
   known.unchecked_since = std::min(known.unchecked_since, now);
-  known.is_redundant = client_.is_redundant_;
   client_.checkpoints_.keep(inode);
 }
 
@@ -119,6 +118,11 @@ void UnsyncedChanges::check_for_crash(const Cache& before, Nanos lost_at) {
   client_.inodes().for_each([&](Inode& inode) {
     ledger::Account* const known = ledger::find_account(inode, client_);
     if (known == nullptr) return;
+    // Recovery may prefer a peer that has lost power too, although a checkpoint of this brick has
+    // covered more. This brick therefore cannot hide the loss of that peer.
+    if (checkpoints.is_active() && !known->has_unsynced_changes() &&
+        ledger::is_unsettled_in_set(client_, inode))
+      record_change(InodePtr(&inode));
     known->record_crash(error, lost_at, checkpoints.uncovered_since(inode),
                         !checkpoints.is_active() && !known->has_cached_changes(lost_at));
     ledger::cancel_hidden_losses(client_.graph(), inode);
