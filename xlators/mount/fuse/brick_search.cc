@@ -127,9 +127,10 @@ Result<Void> check_bricks_complete_gfids(Graph& graph) {
   const Call call{.deadline = graph.lane().now() + std::chrono::seconds(5)};
   const Result<Loc> found = search_short_form(graph, call, short_gfid::lowest);
   if (found || found.error() != Errno::opnotsupp) return Void{};  // bricks may be down
-  return fail(Errno::opnotsupp, "fuse",
-              "the option nfs-export needs bricks of Ashlar, not of GlusterFS: upgrade the servers, "
-              "or remove the option");
+  return fail(
+      Errno::opnotsupp, "fuse",
+      "the option nfs-export needs bricks of Ashlar, not of GlusterFS: upgrade the servers, "
+      "or remove the option");
 }
 
 }  // namespace ashlar::fuse
