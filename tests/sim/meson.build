@@ -49,6 +49,11 @@ test('cluster-sim-batteries', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3+outages,batteries,emptied', '--seeds', '1-6',
     '--expect', 'replicate: a replica yields to one whose brick has outlived its own',
     '--expect', 'recovery: a brick that nothing has prepared or served starts as reverted'])
+test('cluster-sim-writers', cluster_sim, timeout: 300,
+  args: ['--volume', 'disperse3+durability,writers,caches,idle', '--seeds', '1-3',
+    '--expect', 'a writer learns of a power loss from a write or a close', '--expect', 'server: an idle brick takes a checkpoint',
+    '--expect', 'client: the checkpoints of other bricks hide a loss', '--expect', 'front: all changes of a client are on the disks',
+    '--expect', 'a program appends to a full volume'])
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3+outages,kills,full,user-xattrs', '--seeds', '1-2', '--expect', 'a gfid is stored in the user form'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,

@@ -53,6 +53,8 @@ PROGRAMS = {
     "own-damage-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test", "--gtest_filter=*.ABrickLists*"),
     "unnoticed-error-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test",
                               "--gtest_filter=*.AReadDoesNotReturn*"),
+    "intact-fragment-tests": ("tests/unit/xlators/cluster/disperse/disperse_durability_test",
+                              "--gtest_filter=WholeFragmentsTest.*"),
     "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
                                "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),

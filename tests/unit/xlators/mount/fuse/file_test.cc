@@ -2,6 +2,7 @@
 #include <linux/falloc.h>
 
 #include "tests/unit/xlators/mount/fuse/fuse_test.h"
+#include "xlators/cluster/common/sync_ledger.h"
 
 namespace ashlar {
 namespace {
@@ -175,6 +176,20 @@ TEST_F(FuseFiles, FlushTellsLateWriteErrors) {
       return fail(Errno::nospc);
     });
     EXPECT_EQ(flush(7).error, ENOSPC);
+  });
+}
+
+TEST_F(FuseFiles, SyncfsReportsALossOnce) {
+  with_file({}, O_WRONLY, [&] {
+    const auto syncfs = [&] {
+      return kernel->ask(static_cast<fuse_opcode>(50), root, K::bytes_of(std::uint64_t{0}));
+    };
+    const InodePtr inode = first.graph->inodes().find(Gfid::reserved(2));
+    ledger::account_of(*inode, *child).owe_to_next_sync(Error(Errno::io));
+    EXPECT_EQ(syncfs().error, EIO);
+    const K::Answer again = syncfs();
+    EXPECT_EQ(again.error, 0);
+    EXPECT_EQ(again.body, "");
   });
 }
 

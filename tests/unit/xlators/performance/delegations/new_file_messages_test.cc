@@ -143,8 +143,7 @@ TEST_P(PutMessagesTest, ALoggedFileTakesOneMessage) {
         this_fiber::sleep_for(5ms);
       });
     };
-    // With two sets, the first series has 18 or 20 further requests, as the random numbers fall.
-    EXPECT_LE(settled([&](const Loc& loc) { create_plain(app, loc); }), 1.35);
+    EXPECT_LE(settled([&](const Loc& loc) { create_plain(app, loc); }), 1.3);
     EXPECT_LE(settled([&](const Loc& loc) { app.create(loc, "content"); }), 1.3);
     EXPECT_EQ(counter(app, "failed-changes"), 0U);
     App other = mount("other", "off");
