@@ -34,6 +34,9 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
     '--expect', 'everything is read while a server is away', '--expect', 'a client dies together with bricks',
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
     '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed'])
+test('cluster-sim-links', cluster_sim, timeout: 300,
+  args: ['--volume', '2x3+outages,links,names', '--seeds', '14-17', '--expect', 'names are looked up before their directory is listed',
+    '--expect', 'distribute: an unlink is synced before its linkto file is removed'])
 test('cluster-sim-appends', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,appends', '--seeds', '23-23',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])

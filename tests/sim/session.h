@@ -29,6 +29,7 @@ class Session {
 
   Process& process() const { return process_; }
   Graph& graph() const { return graph_; }
+  const Shape& shape() const { return cluster_.shape(); }
 
   /// Where a path leads: the parent and, when it is there, the object.
   struct Place {

@@ -34,8 +34,7 @@ Result<Void> read_page(glfs_fd& directory) {
     if (!std::exchange(listing.has_read, true)) resume_listing(request, directory);
     TRY(const FdPtr fd, request.use(directory));
     Readdirp read{.fd = fd, .offset = listing.position, .size = page_bytes};
-    return listing.offsets.read(request.graph(), listing.position,
-                                [&] { return request.send(read); });
+    return listing.offsets.read(request.graph(), read, [&] { return request.send(read); });
   });
   if (!page) return std::unexpected(page.error());
   listing.entries = std::move(page->entries);

@@ -42,7 +42,22 @@ class Inspection {
     wrong("enough bricks are up, but a client cannot {} /{}: {}", action, path, describe(error));
   }
 
+  /// A program opens a name without a listing, which would show distribute where the files are.
+  std::set<std::string> find_missing_names(const InodePtr& directory) {
+    std::set<std::string> missing;
+    if (!has_several_sets_) return missing;
+    reached("names are looked up before their directory is listed");
+    for (const auto& [name, target] : tree_.names) {
+      if (name.first != directory->gfid()) continue;
+      const auto found = session_.make(Loc::of(directory, name.second),
+                                       session_.graph().lane().new_gfid(), Lookup{});
+      if (!found && found.error() == Errno::noent) missing.insert(name.second);
+    }
+    return missing;
+  }
+
   void check_directory(const std::string& path, const InodePtr& directory) {
+    const std::set<std::string> missing = find_missing_names(directory);
     const Result<std::vector<DirEntry>> entries = session_.list(directory, 1 << 16);
     if (!entries) return unreadable("list", path, entries.error());
     std::set<std::string> listed;
@@ -54,10 +69,10 @@ class Inspection {
     for (const auto& [name, target] : tree_.names)
       if (name.first == directory->gfid())
         check_name(path_in(path, name.second), Loc::of(directory, name.second),
-                   listed.contains(name.second));
+                   listed.contains(name.second), missing.contains(name.second));
   }
 
-  void check_name(const std::string& path, const Loc& loc, bool is_listed) {
+  void check_name(const std::string& path, const Loc& loc, bool is_listed, bool was_missing) {
     const PromisedTree::Name name{loc.pargfid(), loc.name};
     Promise<Gfid>& target = tree_.names.at(name);
     const bool must_work = is_healed_ || target.values().size() == 1 || tree_.is_needed(name);
@@ -76,6 +91,9 @@ class Inspection {
     }
     if (must_work && is_listed != found.has_value())
       wrong("/{} is {}", path, is_listed ? "listed but not found" : "found but not listed");
+    // Some sets may lose or keep a directory that nothing depends on (known-faults.md).
+    if (must_work && was_missing && found && (!found->stat.is_dir() || tree_.is_needed(name)))
+      wrong("/{} is found only after its directory has been listed", path);
     if (is_healed_ || tree_.are_names_final) target.settle(gfid);
     if (!found) return;
     found_[gfid].push_back("/" + path);
@@ -143,6 +161,7 @@ class Inspection {
   Trace& trace_;
   const std::string occasion_;
   const bool is_healed_;
+  const bool has_several_sets_ = session_.shape().groups > 1;
   bool is_complete_ = true;                      ///< No error has hidden a name.
   std::map<std::string, InodePtr> directories_;  ///< Those that are yet to be listed.
   std::map<Gfid, std::vector<std::string>> found_;

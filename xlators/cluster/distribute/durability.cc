@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "core/reached.h"
+#include "protocol/fops/gone.h"
 #include "protocol/names/replace_condition.h"
 
 namespace ashlar::distribute {
@@ -73,6 +75,31 @@ Result<Void> Durability::sync_new_parent(const Call& call, Inode& file, Child ca
   }
   state_of(file).unsynced_parent = {};
   return Void{};
+}
+
+Result<Void> Durability::sync_destination(const Call& call, const InodePtr& directory) {
+  if (directory->is_root() || state_of(*directory).is_durable) return Void{};
+  std::vector<Child> reachable = all_;
+  std::erase_if(reachable, [&](Child child) { return !is_up_[child]; });
+  reached("distribute: a directory is synced before a file moves into it");
+  for (const auto& synced :
+       parallel(reachable, [&](Child child) { return commit_names(call, directory, child); }))
+    if (!synced && !is_absent(synced.error().code) && synced.error() != Errno::notconn)
+      return synced;
+  state_of(*directory).is_durable = true;
+  return Void{};
+}
+
+Result<Void> Durability::sync_moves(const Call& call, const InodePtr& parent, Child hashed) {
+  std::vector<Child> unsynced;
+  for (const auto& [child, moves] : moves_)
+    if (child != hashed && moves.synced != moves.made) unsynced.push_back(child);
+  return check_all(parallel(unsynced, [&](Child child) -> Result<Void> {
+    const std::uint64_t made = moves_[child].made;
+    TRY(const auto synced, unless_gone(commit_names(call, parent, child)));
+    if (synced) moves_[child].synced = std::max(moves_[child].synced, made);
+    return Void{};
+  }));
 }
 
 Result<Void> Durability::sync_file(const Call& caller, const FdPtr& fd, Child child) {

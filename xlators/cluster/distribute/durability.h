@@ -6,6 +6,9 @@
 // (docs/internals/migration-recovery.md).
 #pragma once
 
+#include <cstdint>
+#include <map>
+
 #include "xlators/cluster/distribute/component.h"
 
 namespace ashlar::distribute {
@@ -27,6 +30,16 @@ class Durability : Component {
   /// subvolume that is down does not fail the sync of a file that lies elsewhere.
   /// Suspends; cost 0, or 1 round trip for the first file that is synced in a new directory
   Result<Void> sync_new_parent(const Call& call, Inode& file, Child cached);
+  /// Precedes the link or the rename of a file into another directory. The file is lost to lookups
+  /// if a power loss takes that directory from its hashed subvolume, whichever client has made it.
+  /// Suspends; cost 0, or 1 round trip for the first such change in the directory
+  Result<Void> sync_destination(const Call& call, const InodePtr& directory);
+  /// Notes that a file has got a name in another directory, on a subvolume that has not synced it.
+  void note_move(Child child) { ++moves_[child].made; }
+  /// Precedes the removal of a directory from its hashed subvolume. A power loss could otherwise
+  /// put a file that this client has moved out back into a directory that no lookup finds.
+  /// Suspends; cost 0, or 1 round trip after such a move
+  Result<Void> sync_moves(const Call& call, const InodePtr& parent, Child hashed);
   /// Syncs the data, attributes and xattrs of a regular file on one subvolume. Suspends; cost 1
   /// round trip
   Result<Void> sync_file(const Call& call, const FdPtr& fd, Child child);
@@ -37,6 +50,12 @@ class Durability : Component {
   /// Syncs a directory on one subvolume. A brick commits all its earlier metadata changes with it,
   /// which is the only way to sync a symbolic link or a device. Suspends; cost 1 round trip
   Result<Void> commit_names(const Call& call, const InodePtr& directory, Child child);
+
+ private:
+  struct Moves {
+    std::uint64_t made = 0, synced = 0;
+  };
+  std::map<Child, Moves> moves_;
 };
 
 }  // namespace ashlar::distribute

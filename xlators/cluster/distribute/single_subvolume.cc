@@ -23,6 +23,7 @@ Result<Lookup::Reply> SingleSubvolume::lookup_single(Call& call, Lookup& op) {
 
 Result<Readdirp::Reply> SingleSubvolume::read_single(Call& call, Readdirp& op) {
   const FdPtr fd = op.fd;
+  op.xdata.erase(removed_names::key);  // no file migrates
   TRY(Readdirp::Reply reply, xlator().next(call, op));
   std::optional<Error> failure;
   std::erase_if(reply.entries, [&](DirEntry& entry) {

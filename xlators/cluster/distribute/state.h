@@ -29,6 +29,7 @@ struct InodeState final : Slot {
   bool has_all_subdirectories = false;  ///< Checked since the ranges last changed.
   bool is_in_trash = false;             ///< Directories: see TrashDirectories.
   bool is_unsynced = false;  ///< Directories: this client made it, and has not synced all copies.
+  bool is_durable = false;   ///< Directories: this client has synced the copies that were up.
   Gfid unsynced_parent;      ///< Files: the directory that it was made in, if that was unsynced.
   /// Files: the subvolumes that have this client's unsynced writes (migration/unsynced_writes.h).
   struct Writes {

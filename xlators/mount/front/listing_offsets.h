@@ -8,6 +8,7 @@
 
 #include "core/fops.h"
 #include "core/graph.h"
+#include "protocol/keys.h"
 
 namespace ashlar::front {
 
@@ -15,10 +16,12 @@ namespace ashlar::front {
 /// bricks it leads to an arbitrary place, and the listing would silently skip or repeat names.
 class ListingOffsets {
  public:
-  /// Calls `send`, which reads the directory from `offset` in `graph`. Suspends in `send`.
+  /// Calls `send`, which sends `op` to `graph`. `op` gets the age of the listing, which distribute
+  /// needs if it has not seen the beginning. Suspends in `send`.
   /// errors  stale: the bricks have changed since the listing began · those of `send`
   template <class Send>
-  Result<Readdir::Reply> read(const Graph& graph, std::uint64_t offset, Send send) {
+  Result<Readdir::Reply> read(Graph& graph, Readdirp& op, Send send) {
+    const std::uint64_t offset = op.offset;
     const std::size_t bricks = hash_of_bricks(graph);
     if (offset != 0 && bricks_ && bricks_ != bricks) {
       if (end_ == offset) return Readdir::Reply{.at_end = true};
@@ -26,6 +29,9 @@ class ListingOffsets {
                   "the bricks of the volume have changed during the listing; list it again");
     }
     bricks_ = bricks;
+    const Nanos now = graph.lane().now();
+    if (offset == 0) began_at_ = now;
+    if (offset != 0 && began_at_) op.xdata.set_int(removed_names::key, (now - *began_at_).count());
     TRY(Readdir::Reply reply, send());
     end_.reset();
     if (reply.at_end) end_ = reply.entries.empty() ? offset : reply.entries.back().d_off;
@@ -41,7 +47,8 @@ class ListingOffsets {
   }
 
   std::optional<std::size_t> bricks_;  ///< Of the graph that has made the offsets.
-  std::optional<std::uint64_t> end_;   ///< The offset after the last entry, if that was read.
+  std::optional<Nanos> began_at_;
+  std::optional<std::uint64_t> end_;  ///< The offset after the last entry, if that was read.
 };
 
 }  // namespace ashlar::front

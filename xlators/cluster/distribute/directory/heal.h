@@ -136,7 +136,10 @@ class DirectoryHeal : Component {
   Result<bool> remove_rivals(const Call& caller, const Loc& loc, Child hashed,
                              const Answers<Lookup>& answers);
   Result<bool> has_other_name(Call& call, const Iatt& directory, const Answers<Lookup>& answers);
-  Result<bool> set_rival_aside(Call& call, const Loc& loc, Child child, const Iatt& rival);
+  Result<bool> set_rival_aside(Call& call, const Loc& loc, Child child, const Iatt& rival,
+                               const Loc& aside);
+  bool may_merge(const Loc& loc, const Iatt& rival, const Iatt& holder);
+  Result<bool> resume_merges(Call& call, const Loc& loc, const DirectoryView& holder);
   Result<Void> merge_rival(Call& call, const Loc& loc, Child child, const Iatt& rival,
                            const DirectoryView& holder);
 

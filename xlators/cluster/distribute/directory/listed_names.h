@@ -24,7 +24,8 @@ class ListedNames {
 
   /// The reader continues at `offset`. It may not have consumed the entries after that, so they
   /// count as not returned. An offset that was not returned starts another listing.
-  void seek(std::uint64_t offset, Nanos now) {
+  /// age  how long ago that listing may have begun through another descriptor
+  void seek(std::uint64_t offset, Nanos now, Nanos age) {
     while (offset != 0 && !returned_.empty() && returned_.back().offset != offset) {
       if (Name* name = returned_.back().name) name->is_returned = false;
       returned_.pop_back();
@@ -35,7 +36,7 @@ class ListedNames {
     suspects_.clear();
     settled_ = 0;
     names_.clear();
-    began_at_ = now;
+    began_at_ = offset == 0 ? now : now - age;
     coverage_ = offset == 0 ? Coverage::reported : Coverage::partial;
   }
 

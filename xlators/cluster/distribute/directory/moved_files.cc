@@ -16,6 +16,7 @@
 
 #include "protocol/cluster/listings.h"
 #include "protocol/fops/file_client.h"
+#include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/readdir.h"
 #include "xlators/cluster/distribute/namespace/lookup.h"
@@ -117,18 +118,23 @@ Result<std::optional<Iatt>> ReaddirFops::find_suspect(const Call& call, const Lo
   return place.stat;
 }
 
-/// Whether a file has recently left a subvolume. A listing whose beginning is unknown may have
-/// omitted or repeated it. Suspends; cost 1 round trip, and a lookup of each removed name
+/// Whether a file may have left a subvolume since a listing began whose state is lost. That listing
+/// may have omitted or repeated it. Suspends; cost 1 round trip, and a lookup of each removed name
 Result<bool> ReaddirFops::have_files_moved(Call& call, const FdPtr& fd, ListedNames& shown) {
-  constexpr Nanos recent = std::chrono::minutes(10);
+  const Nanos period = (lane().now() - shown.began_at()) * 65 / 64 + std::chrono::seconds(1);
   Readdirp ask{.fd = fd, .size = 1024};
-  ask.xdata.set_int(removed_names::key, -(lane().now() - shown.began_at() + recent).count());
+  ask.xdata.set_int(removed_names::key, -period.count());
   for (const auto& answer :
        parallel(all_, [&](Child child) { return send(call, ask, child, 0); })) {
     TRY(const auto reply, unless_gone(answer));
     const auto text = reply ? reply->xdata.get_bytes(removed_names::key) : std::nullopt;
     const auto report = removed_names::Report::decode(text.value_or(""));
     if (!report) continue;
+    // The brick has restarted, or has forgotten its earlier removals.
+    if (report->period < period) {
+      TRY_VOID(directories_.refresh_layout(call, inodes().root()));  // reads the commit hash
+      if (context_.commit_hash != 0 || !options_.classes.empty()) return true;
+    }
     for (const removed_names::Report::Removal& removal : report->removals) {
       Call own = as_root(call);
       TRY(const Place place, lookup_.find(own, Loc::of(fd->inode(), removal.name), {}));
@@ -149,9 +155,10 @@ Result<Readdirp::Reply> ReaddirFops::read_moved_files(Call& call, const Readdirp
                                       ? (op.offset & 1) == 0
                                       : have_files_moved(call, op.fd, shown));
     if (!is_incomplete) return Readdirp::Reply{.at_end = true};
-    return raise(Errno::stale, fmt::format("<gfid:{}>: files have migrated during a listing that "
-                                           "another descriptor began; list the directory again",
-                                           directory->gfid().text()));
+    return raise(Errno::stale,
+                 fmt::format("<gfid:{}>: files may have migrated during a listing that "
+                             "another descriptor began; list the directory again",
+                             directory->gfid().text()));
   }
   if (shown.coverage() == Coverage::unreported) TRY_VOID(suspect_all_names(call, op.fd));
   const std::size_t count = std::clamp<std::size_t>(op.size / entry_bytes_max, 1, lookups_max);

@@ -21,6 +21,7 @@
 #include "core/leaf_offset.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/listings.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/directory_fops.h"
 #include "xlators/cluster/distribute/directory/heal.h"
@@ -76,7 +77,11 @@ Result<Opendir::Reply> ReaddirFops::fop(Call& call, Opendir& op) {
 Result<Readdirp::Reply> ReaddirFops::read_directory(Call& call, Readdirp& op) {
   if (!op.fd) return raise(Errno::badf);
   ListedNames& shown = op.fd->slots().get_or_make<FdState>(index()).shown;
-  shown.seek(op.offset, lane().now());
+  // Only a caller that has kept its descriptor knows when the listing began.
+  constexpr Nanos assumed_age = std::chrono::minutes(10);
+  const std::int64_t age_ns = op.xdata.get_int(removed_names::key).value_or(assumed_age.count());
+  op.xdata.erase(removed_names::key);
+  shown.seek(op.offset, lane().now(), Nanos(age_ns));
   return is_offset_of_moved_file(op.offset) ? read_moved_files(call, op)
                                             : read_subvolumes(call, op);
 }

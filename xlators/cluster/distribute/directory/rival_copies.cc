@@ -4,6 +4,9 @@
 // power loss can therefore leave the old object on some subvolumes and the new one on others.
 // Nothing shows which is which, and either directory may hold synced files.
 //
+// A directory whose entries are to be merged waits under the gfid of the holder. That name is the
+// record of the merge, and the hole in the holder's layout makes the next lookup look for it.
+//
 // The trash has such rivals too. Each brick derives the gfid of a directory there from its path,
 // and skips the gfids that are in use because a user has moved their directories out of the trash.
 // If the user removes one of those between two deletions, the subvolumes choose different gfids.
@@ -70,46 +73,68 @@ Result<bool> DirectoryHeal::remove_rivals(const Call& caller, const Loc& loc, Ch
                answers[child]->stat.gfid.text(), child_name(child));
     return false;
   }
+  const DirectoryView view = directories_.merge(kept.gfid, answers);
   for (const Child child : rivals) {
     reached("distribute: a directory gives way to another holder of its name");
-    TRY(const bool has_entries, set_rival_aside(call, loc, child, answers[child]->stat));
-    if (!has_entries) continue;
-    // The files of one user must not appear in a directory of another.
-    const bool merges = kept.is_dir() &&
-                        (kept.uid == answers[child]->stat.uid || state_of(*loc.parent).is_in_trash);
-    if (merges)
-      TRY_VOID(merge_rival(call, loc, child, answers[child]->stat,
-                           directories_.merge(kept.gfid, answers)));
+    const Iatt& rival = answers[child]->stat;
+    const bool merges = may_merge(loc, rival, kept);
+    const Loc aside = Loc::of(loc.parent, (merges ? kept : rival).gfid.text());
+    TRY(const bool has_entries, set_rival_aside(call, loc, child, rival, aside));
+    if (has_entries && merges) TRY_VOID(merge_rival(call, loc, child, rival, view));
   }
-  return !rivals.empty();
+  if (!rivals.empty()) return true;
+  return kept.is_dir() ? resume_merges(call, loc, view) : false;
 }
 
-/// Removes the directory from the subvolume if it is empty, and otherwise renames it to its gfid.
+/// The files of one user must not appear in a directory of another.
+bool DirectoryHeal::may_merge(const Loc& loc, const Iatt& rival, const Iatt& holder) {
+  return holder.is_dir() && (holder.uid == rival.uid || state_of(*loc.parent).is_in_trash);
+}
+
+/// Completes the merges that were interrupted before the subvolume got its range. Returns true if
+/// there was one. Suspends; cost 0, or 1 round trip for each subvolume that lacks its range
+Result<bool> DirectoryHeal::resume_merges(Call& call, const Loc& loc, const DirectoryView& holder) {
+  bool has_merged = false;
+  for (const Child child : all_) {
+    if (holder.layout.anomalies().holes == 0 || holder.layout[child].presence == Presence::present)
+      continue;
+    Lookup look{.loc = Loc::of(loc.parent, holder.stat.gfid.text())};
+    TRY(const auto rival, unless_gone(at(child, call, look)));
+    if (!rival || !rival->stat.is_dir() || rival->stat.gfid == holder.stat.gfid ||
+        !may_merge(loc, rival->stat, holder.stat))
+      continue;
+    reached("distribute: an interrupted merge of directories is completed");
+    TRY_VOID(merge_rival(call, loc, child, rival->stat, holder));
+    has_merged = true;
+  }
+  return has_merged;
+}
+
+/// Removes the directory from the subvolume if it is empty, and otherwise renames it to `aside`.
 /// Returns true in the second case. Suspends; cost 1 or 2 round trips
 Result<bool> DirectoryHeal::set_rival_aside(Call& call, const Loc& loc, Child child,
-                                            const Iatt& rival) {
+                                            const Iatt& rival, const Loc& aside) {
   const Loc name = Loc::of(loc.parent, loc.name, inodes().intern(rival));
   Rmdir remove{.loc = name};
   remove.xdata.set_text(keys::internal_fop, "yes");
   const Result<Rmdir::Reply> removed = at(child, call, remove);
   if (removed) return false;
   if (removed.error() != Errno::notempty) return std::unexpected(removed.error());
-  Rename move{.from = name, .to = Loc::of(loc.parent, rival.gfid.text())};
+  Rename move{.from = name, .to = aside};
   TRY_VOID(at(child, call, move));
   log_.warning("{}: {} had another directory under this name, which is now called {}",
-               describe(loc), child_name(child), rival.gfid.text());
+               describe(loc), child_name(child), aside.name);
   return true;
 }
 
-/// Creates the subvolume's copy of `holder`, and moves the entries of the rival into it. After an
-/// interruption, the entries that have not moved yet stay in the rival, which has been set aside.
-/// Suspends; cost about 8 round trips, and 3 for each entry
+/// Creates the subvolume's copy of `holder` if it is missing, and moves the entries of the rival,
+/// which has been set aside, into it. Suspends; cost about 8 round trips, and 3 for each entry
 Result<Void> DirectoryHeal::merge_rival(Call& call, const Loc& loc, Child child, const Iatt& rival,
                                         const DirectoryView& holder) {
-  invariant(!holder.is_on(child), "a subvolume with a rival has no copy of the holder");
+  invariant(rival.gfid != holder.stat.gfid, "a directory is not merged into itself");
   const InodePtr from = inodes().intern(rival), to = inodes().intern(holder.stat);
   TRY(const Dict xattrs, user_xattrs(call, to, holder.model()));
-  TRY_VOID(make_copy(call, loc, child, holder, xattrs));
+  if (!holder.is_on(child)) TRY_VOID(make_copy(call, loc, child, holder, xattrs));
   // The entries were placed by the ranges of the rival.
   TRY_VOID(directories_.withdraw_commit_hash(call, to, child));
   std::vector<std::string> entries;
@@ -125,7 +150,7 @@ Result<Void> DirectoryHeal::merge_rival(Call& call, const Loc& loc, Child child,
                 .to = Loc::of(to, entry)};
     TRY_VOID(at(child, call, move));
   }
-  Rmdir remove{.loc = Loc::of(loc.parent, rival.gfid.text(), from)};
+  Rmdir remove{.loc = Loc::of(loc.parent, holder.stat.gfid.text(), from)};
   const Result<Rmdir::Reply> removed = at(child, call, remove);
   if (!removed && removed.error() != Errno::notempty) return std::unexpected(removed.error());
   if (removed) log_.info("{}: merged {} into it", describe(loc), rival.gfid.text());

@@ -1,11 +1,13 @@
 // Hard links.
 //
 // If the new name hashes to the subvolume with the data, the brick creates the link alone.
-// Otherwise the client takes the namespace lock, creates the linkto file, and then the link. A
-// client that dies in between leaves a stale linkto file.
+// Otherwise the client takes the namespace lock, creates and syncs the linkto file, and then makes
+// the link. A client that dies in between leaves a stale linkto file.
+#include "core/reached.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"
+#include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/client.h"
 #include "xlators/cluster/distribute/namespace/create.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
@@ -17,6 +19,7 @@ namespace ashlar::distribute {
 
 Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
   if (!op.from.inode || !op.to.parent) return raise(Errno::inval);
+  TRY_VOID(durability_.sync_destination(call, op.to.parent));
   Result<Link::Reply> reply = raise(Errno::io);
   for (int attempt = 0; attempt < retry_limits::link; ++attempt) {
     TRY(const Child cached, lookup_.cached_of(call, op.from.inode));
@@ -26,6 +29,7 @@ Result<Link::Reply> CreateFops::fop(Call& call, Link& op) {
     reply = cached == hashed
                 ? at_checked(hashed, call, copy, op.to, (*layout)[hashed].range)
                 : restart_if_locks_lost([&] { return link_elsewhere(call, copy, cached); });
+    durability_.note_move(cached);
     if (reply) {
       using Kind = NameHints::Kind;
       hints_.record(op.to, cached == hashed ? Kind::at_hashed : Kind::linked, op.from.gfid());
@@ -85,10 +89,16 @@ Result<Link::Reply> CreateFops::link_elsewhere(Call& call, Link& op, Child cache
   TRY(const Stat::Reply file, std::move(found));
   TRY(NamespaceLock lock, std::move(locked));
   const Child hashed = lock.hashed[0];
-  if (hashed != cached) TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
-  Result<Link::Reply> linked = at(cached, call, op);
+  Result<Void> synced;
+  if (hashed != cached) {
+    TRY_VOID(linkto_.make_linkto(lock.call, to, hashed, cached, file.stat));
+    // The old name may be removed next, and a lookup misses a link that has lost its linkto file.
+    reached("distribute: a linkto file is synced before its link");
+    synced = durability_.sync_new_name(call, to, file.stat.gfid, hashed);
+  }
+  Result<Link::Reply> linked = synced ? at(cached, call, op) : std::unexpected(synced.error());
   // If the link may exist, the linkto file keeps its name from being created a second time.
-  if (!linked && hashed != cached && !may_have_happened(linked.error()))
+  if (!linked && hashed != cached && (!synced || !may_have_happened(linked.error())))
     if (Result<Void> undone = linkto_.remove_linkto(lock.call, to, hashed, true); !undone)
       log_.warning(
           "{}: cannot remove the linkto file of a failed link: {}; the next lookup removes it",

@@ -136,6 +136,10 @@ Result<Place> LinktoRepair::repair_once(Call& call, const Loc& loc, Child hashed
     // A linkto file that a migrator has open stays. The migration removes it at its end. If two
     // attempts have not found its file, it is open only in a client.
     const bool is_orphaned = is_repeated && !place.exists();
+    // The removal of its file may not be synced yet.
+    if (const auto target = migration_state(*answers[child]).linkto_target();
+        target && child == hashed && !place.exists())
+      TRY_VOID(unless_gone(durability_.commit_names(call, loc.parent, *target)));
     Result<Void> removed = remove_linkto(
         call, loc, child, is_orphaned || is_left_by_other_file(answers, place, child));
     if (!removed && removed.error() == Errno::busy) {

@@ -194,8 +194,17 @@ Result<Unlink::Reply> RemoveFops::unlink_file(Call& call, const Unlink& op, cons
   Result<Unlink::Reply> reply = remove(place);
   if (!reply && !is_absent(reply.error().code)) return reply;
   hints_.forget(op.loc);
-  if (place.cached != place.hashed)
-    TRY_VOID(linkto_.remove_final_linkto(call, op.loc, place.hashed));
+  // If a power loss undid only the removal of the data, no lookup would find the file. Without the
+  // sync, the linkto file therefore stays for the next lookup to remove.
+  if (place.cached != place.hashed) {
+    reached("distribute: an unlink is synced before its linkto file is removed");
+    if (const auto synced =
+            unless_gone(durability_.commit_names(call, op.loc.parent, *place.cached)))
+      TRY_VOID(linkto_.remove_final_linkto(call, op.loc, place.hashed));
+    else
+      log_.info("{}: its linkto file stays, because its removal is not synced: {}",
+                describe(op.loc), describe(synced.error()));
+  }
   if (!reply) return reply;
   normalise(reply->preparent);
   normalise(reply->postparent);
@@ -305,6 +314,10 @@ Result<Rmdir::Reply> RemoveFops::remove_copies(Call& call, Rmdir& op, const Name
     else if (!is_absent(answers[i].error().code))
       failure = answers[i].error();
   }
+  if (const Result<Void> synced =
+          failure ? Void{} : durability_.sync_moves(call, loc.parent, hashed);
+      !synced)
+    failure = synced.error();
   Result<Rmdir::Reply> reply = raise(Errno::io);
   if (failure) {
     reply = std::unexpected(*failure);

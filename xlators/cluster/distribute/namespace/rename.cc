@@ -120,6 +120,8 @@ Result<Void> check_condition(const Rename& op, const Place& from, const Place& t
 
 Result<Rename::Reply> RenameFops::fop(Call& call, Rename& op) {
   if (!op.from.parent || !op.to.parent) return raise(Errno::inval);
+  if (op.from.pargfid() != op.to.pargfid())
+    TRY_VOID(durability_.sync_destination(call, op.to.parent));
   std::pair<Gfid, Gfid> objects;
   for (int count = 1;; ++count) {
     Attempt attempt;
@@ -439,6 +441,7 @@ Result<Rename::Reply> RenameFops::commit_rename(Call& call, const FileRename& jo
     op = job.data();
     reply = at(job.source, call, op);
   }
+  if (job.old_name.pargfid() != job.new_name.pargfid()) durability_.note_move(job.source);
   if (reply && (job.redirects() || job.unlinks_victim() || job.unlinks_linkto() ||
                 job.op.xdata.contains(s3_keys::durable_name)))
     TRY_VOID(durability_.sync_new_name(call, job.new_name, job.from.stat.gfid, job.source));

@@ -40,7 +40,7 @@ Result<Listing::Batch> read_batch(Listing& listing, Graph& graph, Call& call, co
   const Nanos asked = graph.lane().now();
   Readdirp op{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(size)};
   TRY(Readdir::Reply reply,
-      listing.offsets.read(graph, offset, [&] { return graph.top().fop(call, op); }));
+      listing.offsets.read(graph, op, [&] { return graph.top().fop(call, op); }));
   return Listing::Batch{.entries = std::move(reply.entries),
                         .offset = offset,
                         .at_end = reply.at_end,

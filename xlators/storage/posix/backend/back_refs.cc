@@ -100,22 +100,30 @@ Errno recount_pgfid(const Brick& brick, const Node& node, const Gfid& parent,
   return links.empty() ? Errno::ok : add_to_pgfid(node, parent, static_cast<int>(links.size()));
 }
 
+Result<std::vector<EntryLocation>> recorded_names(const Node& node) {
+  TRY(const std::vector<std::string> present, node.list_xattrs());
+  std::vector<EntryLocation> found;
+  for (const std::string& name : present) {
+    if (!name.starts_with(names::gfid2path)) continue;
+    const Result<std::string> value = node.get_xattr(name.c_str());
+    if (!value && is_storage_error(value.error().code)) return std::unexpected(value.error());
+    if (!value || value->size() <= Gfid::text_length + 1) continue;
+    const auto parent = Gfid::parse(value->substr(0, Gfid::text_length));
+    if (parent && (*value)[Gfid::text_length] == '/')
+      found.push_back({.parent = *parent, .name = value->substr(Gfid::text_length + 1)});
+  }
+  return found;
+}
+
 Result<std::string> gfid_to_path(const Brick& brick, const Node& node, const struct stat& st,
                                  const Gfid& gfid, std::string_view separator) {
   if (S_ISDIR(st.st_mode)) return brick.volume_path(gfid);
-  TRY(const std::vector<std::string> present, node.list_xattrs());
+  TRY(const std::vector<EntryLocation> recorded, recorded_names(node));
   std::string paths;
-  for (const std::string& name : present) {
-    if (!name.starts_with(names::gfid2path)) continue;
-    Result<std::string> value = node.get_xattr(name.c_str());
-    if (!value && is_storage_error(value.error().code)) return value;
-    if (!value || value->size() <= Gfid::text_length + 1) continue;
-    const auto parent = Gfid::parse(value->substr(0, Gfid::text_length));
-    if (!parent || (*value)[Gfid::text_length] != '/') continue;
-    const std::string last = value->substr(Gfid::text_length + 1);
-    Result<std::string> directory = brick.volume_path(*parent);
+  for (const auto& [parent, last] : recorded) {
+    Result<std::string> directory = brick.volume_path(parent);
     if (!directory && is_storage_error(directory.error().code)) return directory;
-    if (!directory || !leads_to(brick, *parent, last, st)) continue;
+    if (!directory || !leads_to(brick, parent, last, st)) continue;
     if (!paths.empty()) paths += separator;
     paths += below(*directory, last);
   }

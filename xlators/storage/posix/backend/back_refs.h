@@ -33,6 +33,8 @@ Errno add_to_pgfid(const Node& node, const Gfid& parent, int difference);
 Errno recount_pgfid(const Brick& brick, const Node& node, const Gfid& parent,
                     const struct stat& st);
 
+/// Returns the names that the gfid2path xattrs of a non-directory record. Some may be out of date.
+Result<std::vector<EntryLocation>> recorded_names(const Node& node);
 /// Returns the object's paths in the volume. Directories are resolved by their handles, other
 /// objects by their gfid2path xattrs.
 /// errors  nodata: no path is recorded

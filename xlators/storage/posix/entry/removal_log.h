@@ -23,12 +23,16 @@ class RemovalLog {
 
   /// Call it before the name is removed.
   void add_if_internal(const Call& call, const Unlink& op, Nanos now) {
-    if (!call.is_internal() && !op.xdata.contains(keys::internal_fop)) return;
+    if (call.is_internal() || op.xdata.contains(keys::internal_fop))
+      add(op.loc.pargfid(), op.loc.name, now);
+  }
+  /// Also for a file that has become a linkto file, and may keep its name as such.
+  void add(const Gfid& directory, const std::string& name, Nanos now) {
     if (removals_.size() == names_max) {
       complete_since_ = removals_.front().at + Nanos(1);
       removals_.pop_front();
     }
-    removals_.push_back({.at = now, .directory = op.loc.pargfid(), .name = op.loc.name});
+    removals_.push_back({.at = now, .directory = directory, .name = name});
   }
 
   /// Call it after the directory was read. cost  linear in the removals within `period`

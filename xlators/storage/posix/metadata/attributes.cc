@@ -9,6 +9,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/inode_keys.h"
 #include "protocol/recycle.h"
+#include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/metadata/xattrs.h"
 #include "xlators/storage/posix/posix.h"
@@ -122,7 +123,8 @@ Result<Fstat::Reply> Posix::serve(Call& call, Fstat& op) {
 template <class F>
 Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
   const Settings& settings = *settings_;
-  return offload_brief([&]() -> Result<PrePostReply> {
+  std::vector<EntryLocation> retired;
+  Result<PrePostReply> outcome = offload_brief([&]() -> Result<PrePostReply> {
     std::lock_guard lock(target.object().update);
     TRY_VOID(target.resolve());
     PrePostReply reply{.prestat = target.iatt()};
@@ -137,6 +139,10 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
       mode = target.is_dir() ? settings.directory_mode(mode) : settings.file_mode(mode);
     if (op.valid & setattr_valid::mode)
       TRY_VOID(check_mode_is_storable(*brick_, log_, (reply.prestat.mode & S_IFMT) | mode));
+    if ((op.valid & setattr_valid::mode) && mode == S_ISVTX && reply.prestat.is_regular() &&
+        !is_linkto(target.before())) {
+      TRY(retired, recorded_names(target.node()));
+    }
     const Iatt wanted = wanted_attributes(call, op, reply.prestat);
     const Errno changed = change(target.node(), target.before(), wanted, op.valid, mode);
     if (changed != Errno::ok) return fail(changed, name());
@@ -153,6 +159,10 @@ Result<PrePostReply> Posix::set_attributes(Call& call, F& op, Target& target) {
     }
     return reply;
   });
+  // The source of a migration stays as a linkto file if its name hashes to this brick.
+  for (const EntryLocation& entry : retired)
+    removal_log_.add(entry.parent, entry.name, lane().now());
+  return outcome;
 }
 
 /// cost  3 syscalls for one kind of attribute (stat, change, stat); times also the mdata xattr

@@ -67,6 +67,41 @@ TEST_F(Durability, EachEndOfAMoveIsSyncedBeforeTheOtherDependsOnIt) {
     });
 }
 
+TEST_F(Durability, ALinktoFileIsOnItsDiskForAsLongAsItsNameIs) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string old_name = name_on(0, "", "old"), new_name = name_on(1, "", "new");
+    ASSERT_TRUE(user.make_file(old_name, "x"));
+    script.log.clear();
+    ASSERT_TRUE(user.link(old_name, new_name));
+    EXPECT_LT(script.find(1, "fsyncdir", script.find(1, "mknod")), script.find(0, "link"));
+    script.log.clear();
+    ASSERT_TRUE(user.unlink(new_name));
+    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "unlink")), script.find(1, "unlink"));
+    EXPECT_TRUE(script.has(1, "unlink"));
+  });
+}
+
+TEST_F(Durability, ADirectoryIsOnItsHashedDiskForAsLongAsAMovedFileIsInIt) {
+  with(2, [&] {
+    PathClient user = client();
+    const std::string directory = name_on(1, "", "d"), outside = name_on(0, "", "f");
+    ASSERT_TRUE(user.make_file(outside, "x"));
+    ASSERT_TRUE(client().mkdir(directory));
+    const std::string inside = directory + "/" + name_on(0, directory, "f");
+    script.log.clear();
+    ASSERT_TRUE(user.rename(outside, inside));
+    EXPECT_LT(script.find(1, "fsyncdir"), script.find(0, "rename"));
+    script.log.clear();
+    ASSERT_TRUE(user.rename(inside, outside));
+    ASSERT_TRUE(user.rmdir(directory));
+    EXPECT_LT(script.find(0, "fsyncdir", script.find(0, "rename")), script.find(1, "rmdir"));
+    script.log.clear();
+    ASSERT_TRUE(user.mkdir(directory) && user.rmdir(directory));
+    EXPECT_FALSE(script.has(0, "fsyncdir") || script.has(1, "fsyncdir"));
+  });
+}
+
 /// Only a sync makes a brick notice that it has dropped data after a failed write-back.
 TEST_F(Durability, TheSourceIsSyncedBeforeItsDataIsCopied) {
   for (const std::string& content : {sparse_content(), std::string("small")})

@@ -115,6 +115,69 @@ TEST_F(MovedFiles, FailAListingThatHasLostItsState) {
   });
 }
 
+/// Continues the reader's listing through another descriptor, which is told its age if there is one.
+Errno continue_elsewhere(const StepwiseReader& reader, std::optional<Nanos> age = {}) {
+  StepwiseReader other{.user = reader.user, .offset = reader.offset};
+  Readdirp read{.fd = other.fd, .offset = other.offset, .size = 1024};
+  if (age) read.xdata.set_int(removed_names::key, age->count());
+  for (;; read.xdata.clear()) {
+    const Result<Readdirp::Reply> batch = reader.user.send(read);
+    if (!batch) return batch.error().code;
+    if (batch->entries.empty()) return Errno::ok;
+    read.offset = batch->entries.back().d_off;
+  }
+}
+
+TEST_F(MovedFiles, FailALongListingThatHasLostItsState) {
+  using std::chrono::minutes;
+  with(2, [&] {
+    PathClient user = client();
+    const std::vector<std::string> names = make_files(user);
+    StepwiseReader reader{user};
+    while (reader.names.empty()) ASSERT_TRUE(reader.step());
+    move_all(names);
+    this_fiber::sleep_for(minutes(11));
+    EXPECT_EQ(continue_elsewhere(reader, minutes(12)), Errno::stale);
+    EXPECT_EQ(continue_elsewhere(reader, minutes(1)), Errno::ok);
+  });
+}
+
+TEST_F(MovedFiles, FailAListingThatHasLostItsStateIfTheirSourceStaysAsALinktoFile) {
+  with(2, [&] {
+    PathClient user = client();
+    make_files(user);
+    const File file = make(user, "x", 0, 1);
+    StepwiseReader reader{user};
+    while (reader.names.empty()) ASSERT_TRUE(reader.step());
+    // These are the steps of a migration that remove no name.
+    const Loc loc = Loc::of(user.inode(user.stat(file.name).value()));
+    mark(file.target, file, "t 0640 0", "vol-client-0");
+    mark(file.source, file, "s 0640", "vol-client-1");
+    Call migrator{.pid = pids::rebalance};
+    Setattr retire{.loc = loc, .stbuf = {.mode = S_IFREG | S_ISVTX}, .valid = setattr_valid::mode};
+    ASSERT_TRUE(graph_of_last_client().find("vol-client-0")->fop(migrator, retire));
+    EXPECT_EQ(continue_elsewhere(reader), Errno::stale);
+  });
+}
+
+TEST_F(MovedFiles, FailAListingThatHasLostItsStateIfTheBricksHaveStartedSinceARebalance) {
+  with(2, [&] {
+    PathClient user = client();
+    make_files(user);
+    StepwiseReader reader{user};
+    while (reader.names.empty()) ASSERT_TRUE(reader.step());
+    EXPECT_EQ(continue_elsewhere(reader), Errno::ok);
+    Setxattr rebalance{.loc = Loc::of(user.root())};
+    rebalance.dict.set_text(DictKey("trusted.glusterfs.dht.commithash"), "4242");
+    Call migrator{.pid = pids::rebalance};
+    for (const char* leaf : {"vol-client-0", "vol-client-1"}) {
+      Setxattr copy = rebalance;
+      ASSERT_TRUE(graph_of_last_client().find(leaf)->fop(migrator, copy));
+    }
+    EXPECT_EQ(continue_elsewhere(reader), Errno::stale);
+  });
+}
+
 TEST_F(MovedFiles, ABrickReportsHowFarBackItKnowsItsRemovals) {
   using std::chrono::seconds;
   with(1, [&] {

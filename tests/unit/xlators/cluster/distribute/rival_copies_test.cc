@@ -1,5 +1,6 @@
 // A power loss after which only some subvolumes have the removal or the creation of a directory.
 #include "tests/unit/xlators/cluster/distribute/volume_test.h"
+#include "tests/unit/xlators/disk_faults.h"
 
 namespace ashlar::distribute {
 namespace {
@@ -46,6 +47,8 @@ class RivalCopies : public VolumeTest {
     EXPECT_TRUE(client().mkdir("p"));
     return "p/" + name_on(0, "p", "d");
   }
+
+  DiskFaults::Script script;
 };
 
 TEST_F(RivalCopies, AnEmptyDirectoryIsUsableWhicheverSubvolumeHasTheOldOne) {
@@ -70,6 +73,30 @@ TEST_F(RivalCopies, TheFilesOfBothDirectoriesStay) {
         files.push_back(put_on(1 - loser, user, path, "b"));
         files.push_back(put_on(2, user, path, "c"));
       });
+      expect_usable(path, files);
+    });
+}
+
+TEST_F(RivalCopies, AnInterruptedMergeIsCompleted) {
+  above_leaves = &DiskFaults::module();
+  for (const std::string_view failing : {"mkdir", "readdir", "rmdir"})
+    with(2, [&] {
+      const std::string path = new_path();
+      PathClient first = client();
+      ASSERT_TRUE(first.mkdir(path));
+      const Names files = {put_on(1, first, path, "a")};
+      lose_on(1, [&](PathClient user) {
+        ASSERT_TRUE(user.unlink(path + "/" + files[0]) && user.rmdir(path) && user.mkdir(path));
+      });
+      script.log.clear();
+      bool has_failed = false;
+      script.fails = [&](const DiskFaults::Request& request) {
+        has_failed = has_failed || (script.has(1, "rename") && request.fop.starts_with(failing));
+        return has_failed;
+      };
+      std::ignore = client().stat(path);  // its outcome depends on the step that fails
+      script.fails = {};
+      ASSERT_TRUE(has_failed) << failing;
       expect_usable(path, files);
     });
 }
