@@ -179,13 +179,12 @@ def appends_fail_on_a_full_volume(box, form):
         record = content(str(number), 20_000)
         fd = os.open(mount / "records", os.O_WRONLY | os.O_APPEND)
         try:
-            os.write(fd, record)
+            kept += record[:os.write(fd, record)]
         except OSError as error:
             assert error.errno == errno.ENOSPC
             break
         finally:
             os.close(fd)
-        kept += record
     else:
         raise AssertionError("the volume is not full")
     assert (mount / "records").read_bytes()[:len(kept)] == kept
