@@ -211,8 +211,7 @@ Result<PrePostReply> StripeIo::write(Call& call, HeldLock& held, const FdPtr& fd
 Result<PrePostReply> StripeIo::send(Call& call, HeldLock& held, const FdPtr& fd,
                                     std::span<const Encoded* const> parts, std::uint64_t size,
                                     const Extras& extras) {
-  // A brick that is being healed takes no part in the rollback of a refused write.
-  Attempt attempt{.only_if_fresh = size > 0 && held.healing().empty()};
+  Attempt attempt{.only_if_fresh = size > 0};
   Result<PrePostReply> reply = send_once(call, held, fd, parts, size, extras, attempt);
   if (!attempt.needs_sync || size == 0 || !group_.is_quorum(held.members())) return reply;
   if (reply) {
@@ -271,12 +270,14 @@ Result<PrePostReply> StripeIo::send_once(Call& call, HeldLock& held, const FdPtr
       return request;
     });
   };
-  Answers<Write> answers = send_to(targets, attempt.only_if_fresh);
+  // A brick that is being healed takes no part in the rollback of a refused write, so it is last.
+  const ChildSet first = base && attempt.only_if_fresh ? members : targets;
+  Answers<Write> answers = send_to(first, attempt.only_if_fresh);
   // Bricks that have accepted the write vouch for it as soon as a checkpoint covers the file.
-  if (const ChildSet few = awaiting_sync(answers);
-      !few.empty() && group_.is_enough(succeeded(answers))) {
-    Answers<Write> repeated = send_to(few, false);
-    for (const std::size_t child : few) answers[child] = std::move(repeated[child]);
+  if (const ChildSet rest = awaiting_sync(answers) | (targets - first);
+      !rest.empty() && group_.is_enough(succeeded(answers))) {
+    Answers<Write> repeated = send_to(rest, false);
+    for (const std::size_t child : rest) answers[child] = std::move(repeated[child]);
   }
   const bool may_differ = sets_attributes && has_partial_setattr(group_, answers);
   Result<PrePostReply> reply = evaluate_write(held, answers, bytes, size, step);
@@ -300,7 +301,7 @@ Result<PrePostReply> StripeIo::evaluate_write(HeldLock& held, const Answers<Writ
                                               std::uint64_t step) {
   const ChildSet done = succeeded(answers).where(
       [&](std::size_t child) { return (*answers[child])->written == bytes; });
-  held.exclude(held.healing() - done);
+  if (awaiting_sync(answers).empty()) held.exclude(held.healing() - done);
   const ChildSet counting = done & held.members();
   group_.log_disk_errors("a write", held.inode()->gfid(), answers);
   if (!group_.is_quorum(counting)) {

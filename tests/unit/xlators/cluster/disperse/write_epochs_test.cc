@@ -148,6 +148,41 @@ TEST_F(WriteEpochsTest, NoWriteExtendsTheUnsyncedWritesThatACheckpointHasCovered
   }));
 }
 
+TEST_F(WriteEpochsTest, NoWriteExtendsThemWhileHealRebuildsAFragment) {
+  REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
+    Scene scene(group, {{"eager-lock-timeout", "60"}, {"background-heals", "0"}});
+    group.stop(2);
+    settle();
+    scene.content = scene.write(0, 300);
+    ASSERT_TRUE(scene.sync());
+    group.start(2);
+    // The heal begins, and is interrupted.
+    auto daemon = start_daemon(group);
+    SimGroup::gate(*daemon, 2).before = [](std::string_view fop) {
+      return fop == Write::name ? Errno::notconn : Errno::ok;
+    };
+    this_fiber::sleep_for(12s);
+    daemon->stop();
+    int writes_to_sink = 0;
+    SimGroup::gate(*scene.graph, 2).after = [&](std::string_view fop) {
+      writes_to_sink += fop == Write::name ? 1 : 0;
+      return Errno::ok;
+    };
+    this_fiber::sleep_for(30s);
+    scene.content = scene.write(100, 300);
+    ASSERT_EQ(writes_to_sink, 1);
+    this_fiber::sleep_for(20s);
+    for (std::size_t brick = 0; brick < group.size(); ++brick)
+      scene.fail(Fsync::name, brick, Errno::notconn);
+    EXPECT_FALSE(scene.client.write(scene.fd, 5000, noise(300)));
+    EXPECT_EQ(writes_to_sink, 1);
+    scene.cut_power_of_all();
+    scene.stop_client();
+    group.start_all();
+    EXPECT_TRUE(read_anew(group) == scene.content);
+  }));
+}
+
 TEST_F(WriteEpochsTest, AWriteSurvivesWhenEachBrickHasCoveredItAtAnotherTime) {
   for (const std::size_t late_bricks : {1U, 2U, 3U})
     REQUIRE_BRICKS(simulate(1, large_group, [&](SimGroup& group) {
