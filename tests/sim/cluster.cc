@@ -345,6 +345,14 @@ void Cluster::empty_disk(std::size_t brick, bool keeps_root) {
   for (const auto& entry : std::filesystem::directory_iterator(path(brick)))
     std::filesystem::remove_all(entry.path());
   set_volume_id(brick);
+  // A brick inherits counts only from the peers that its volfile names. The taps have taken those
+  // names from the connections, which would reveal any new brick as reverted.
+  std::string counts = "predates-counts 0\nfirst-set ";
+  for (const std::size_t peer : volume_.bricks()) counts += "leaf-of-" + Volume::child(peer) + ',';
+  const std::string index = path(brick) + "/.glusterfs/indices";
+  std::filesystem::create_directories(index);
+  check(replace_file(index + "/peer-counts", counts + "\nend\n", SyncPolicy::none) == Errno::ok,
+        "an emptied brick gets the names of its peers");
   prepare_disk(brick, keeps_root ? 01777 : 0755);
   begin_boot(*bricks_[brick]);
 }

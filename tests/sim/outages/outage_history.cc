@@ -231,9 +231,10 @@ class OutageHistory {
     restore_power(servers, {});
   }
 
-  /// The bricks learn of an absence from a client, which first waits a moment for a reconnect.
+  /// A client reports an absence after a second. This awaits the checkpoint that the report causes,
+  /// or a later one.
   void outlive() {
-    this_fiber::sleep_for(2s);
+    this_fiber::sleep_for(random_.one_in(3) ? 2000ms : 990ms);
     await_checkpoints();
   }
 
@@ -250,14 +251,24 @@ class OutageHistory {
     this_fiber::sleep_for(reconnect_time);
   }
 
+  /// A client would heal what it reads, so none does while one server after another is emptied.
   void empty_bricks() {
     work_for_a_while();
-    const Servers servers = spare_servers();
+    reached("an emptied brick starts with the ID of its volume");
+    note_event("emptied bricks");
+    if (random_.one_in(2)) return empty(spare_servers());
+    rack_.start_daemon();
+    for (const std::size_t server : rack_.running()) {
+      if (!settle(cluster_, 1)) return cluster_.trace().wrong("recovery does not finish");
+      empty({server});
+      this_fiber::sleep_for(reconnect_time);
+    }
+    restart_clients();
+  }
+  void empty(const Servers& servers) {
     this_fiber::sleep_for(2s);
     rack_.stop_bricks(servers);
     rack_.empty_disks(servers);
-    reached("an emptied brick starts with the ID of its volume");
-    note_event("emptied bricks");
     rack_.start_bricks(servers);
   }
 
@@ -775,12 +786,16 @@ class OutageHistory {
     const bool has_finished = settle(cluster_, 1);
     is_healed_ = true;
     describe_occasion();
-    // The next fsync of an old client may report the outage (docs/reference/durability.md).
-    for (std::size_t client = 0; client < Cluster::clients; ++client)
-      cluster_.crash(*cluster_.client(client));
+    restart_clients();
     user_.inspect(true);
     if (!has_finished) cluster_.trace().wrong("recovery does not finish ({})", user_.occasion);
     this_fiber::sleep_for(2s);
+  }
+
+  /// The next fsync of an old client may report the outage (docs/reference/durability.md).
+  void restart_clients() {
+    for (std::size_t client = 0; client < Cluster::clients; ++client)
+      cluster_.crash(*cluster_.client(client));
   }
 
   Cluster& cluster_;
