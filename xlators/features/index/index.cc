@@ -88,6 +88,7 @@ Result<Void> Index::init() {
   TRY_VOID(recount(pending_index));
   if (!dirty_.empty()) TRY_VOID(recount(dirty_index));
   if (dirty_.includes(keys::afr_dirty.text)) flag_held_locks();
+  flag_unstored_marks();
   if (options_.checkpoint_interval.count <= 0) return Void{};
   // storage/posix needs the checkpoints to know which block checksums an unclean stop invalidates.
   const auto report = [this, has_failed = false](bool is_synced) mutable {

@@ -206,6 +206,8 @@ class Index final : public Xlator {
   // late_marks.cc
   void postpone_mark(const Xattrop& mark, const Error& cause);
   void store_late_marks();
+  void flag_unstored_marks();
+  Xattrop mark_of_everything(const InodePtr& inode);
 
   // damage.cc
   void list_damage();
@@ -232,8 +234,13 @@ class Index final : public Xlator {
   HeldLocks held_locks_;
   /// The entries of `dirty` that are left from an interrupted change of data or attributes.
   std::set<Gfid> interrupted_;
+  struct LateMark {
+    Xattrop op;
+    std::optional<std::uint32_t> slot = {};  ///< In `unstored_`.
+  };
   /// The marks that are not stored yet, by their object and their content.
-  std::map<std::pair<Gfid, std::string>, Xattrop> late_marks_;
+  std::map<std::pair<Gfid, std::string>, LateMark> late_marks_;
+  DeferredEntries unstored_;  ///< The objects of those marks, for the next process.
   Recovery recovery_{lane(), log_};
   PeerCounts peer_counts_{lane(), log_, [this] { return recovery_.become_reverted(); }};
   bool has_withdrawn_blame_ = false;  ///< Since finalize_withdrawals() last began its sync.

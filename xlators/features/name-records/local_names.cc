@@ -122,7 +122,7 @@ Result<Void> LocalNames::withdraw(Call call, const Effect& effect, const Iatt& o
   return Void{};
 }
 
-/// A brick without a free block deletes even a held file.
+/// A brick without a free block unlinks even a held file, although it refuses to rename over one.
 Result<Void> LocalNames::restore_file(Call call, const Undo& undo) const {
   const Effect& effect = undo.effect;
   Link link{.from = Loc::of(owner_.inodes().intern(effect.before)), .to = loc_of(effect.name)};

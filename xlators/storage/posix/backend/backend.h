@@ -185,6 +185,8 @@ struct LastName {
   const struct stat& st;
   bool is_open = false;
   bool is_repair = false;  ///< See salvage::is_repair.
+  /// A rollback may need the file, so the name stays if the disk has no room to keep it.
+  bool must_be_kept = false;
 };
 
 /// The open brick directory and its handles. Immutable after open(), except for the change records,
@@ -319,7 +321,7 @@ class Brick {
   Result<Void> own_root();
   void begin_cache_epoch(const Log& log);
   Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
-  Errno retire_handle(const Gfid& gfid, bool is_held) const;
+  Errno retire_handle(const LastName& file, bool is_held) const;
   Result<Void> restore_handle(const LastName& file, bool is_held) const;
 
   BrickConfig config_;

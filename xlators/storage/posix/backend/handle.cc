@@ -196,14 +196,16 @@ Errno Brick::remove_handle(const Gfid& gfid) const {
   return Errno::ok;
 }
 
-Errno Brick::retire_handle(const Gfid& gfid, bool is_held) const {
+Errno Brick::retire_handle(const LastName& file, bool is_held) const {
+  const Gfid& gfid = file.gfid;
   if (!is_held) return remove_handle(gfid);
   const std::string text = gfid.text();
   if (::renameat(first_level(gfid), HandleName(gfid).c_str(), unlink_dir(), text.c_str()) == 0 ||
       errno == ENOENT)
     return Errno::ok;
   // A full file system must still delete files. Open descriptors work without the handle.
-  return errno == ENOSPC || errno == EDQUOT ? remove_handle(gfid) : last_errno();
+  const bool is_full = errno == ENOSPC || errno == EDQUOT;
+  return is_full && !file.must_be_kept ? remove_handle(gfid) : last_errno();
 }
 
 Result<Void> Brick::restore_handle(const LastName& file, bool is_held) const {
@@ -229,7 +231,7 @@ Errno Brick::remove_last_name(const LastName& file, const Log& log,
     if (const Result<Void> linked = restore_handle(file, false); !linked)
       log.warning("cannot keep {} in salvage: {}", file.node.name(), describe(linked.error()));
   const bool is_held = file.is_open || *is_kept;
-  Errno outcome = retire_handle(gfid, is_held);
+  Errno outcome = retire_handle(file, is_held);
   if (outcome == Errno::ok && remove_name() != 0) {
     outcome = last_errno();
     if (const Result<Void> undone = restore_handle(file, is_held); !undone)

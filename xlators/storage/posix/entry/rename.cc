@@ -18,6 +18,7 @@ struct Operand {
   struct stat st{};
   Gfid gfid;             ///< Null when it has none.
   bool is_open = false;  ///< A file that loses its last name is open or held.
+  bool is_held = false;  ///< See protocol/brick/held_files.h.
   bool is_dir() const { return S_ISDIR(st.st_mode); }
   std::uint32_t user_links() const {
     return static_cast<std::uint32_t>(st.st_nlink > 0 && !is_dir() ? st.st_nlink - 1 : st.st_nlink);
@@ -151,8 +152,9 @@ Errno replace_on_backend(const RenamePlan& plan) {
   };
   if (!plan.ends_a_file()) return move() == 0 ? Errno::ok : last_errno();
   const Operand& victim = plan.victim;
-  const LastName file{Node::of_name(plan.to_dir, plan.op.to.name), victim.gfid, victim.st,
-                      victim.is_open, salvage::is_repair(plan.call, plan.op.xdata)};
+  const LastName file{
+      Node::of_name(plan.to_dir, plan.op.to.name),  victim.gfid,   victim.st, victim.is_open,
+      salvage::is_repair(plan.call, plan.op.xdata), victim.is_held};
   return plan.brick.remove_last_name(file, plan.log, move);
 }
 
@@ -275,8 +277,8 @@ Result<Rename::Reply> Posix::serve(Call& call, Rename& op) {
   if (victim.exists && victim.gfid != source.gfid && !victim.gfid.is_null() &&
       (victim.is_dir() || victim.user_links() <= 1))
     replaced = inodes().intern(victim.gfid, victim.st.st_mode);
-  victim.is_open =
-      replaced && !victim.is_dir() && (replaced->open_fds() > 0 || object_of(*replaced).is_held);
+  victim.is_held = replaced && !victim.is_dir() && object_of(*replaced).is_held;
+  victim.is_open = victim.is_held || (replaced && !victim.is_dir() && replaced->open_fds() > 0);
   RenamePlan plan{*brick_, settings,    log_,      call,   op,     from_dir,
                   to_dir,  from.gfid(), to.gfid(), source, victim, object};
   LastNameRemoval removal(*this, replaced ? &object_of(*replaced) : nullptr);

@@ -54,6 +54,21 @@ class RecoveryTest : public IndexTest {
   }
 };
 
+TEST_F(RecoveryTest, ADirtyMarkWithoutRoomOutlastsRestarts) {
+  fails = true;
+  run_brick("first", End::clean,
+            [&] { EXPECT_FALSE(xattrop(7, {{dirty_key, 1}}, late_mark::request())); });
+  run_brick("first", End::killed);
+  fails = false;
+  run_brick("first", End::clean, [&] { this_fiber::sleep_for(std::chrono::seconds(5)); });
+  const std::string& dirty = counters[{Gfid::reserved(7), dirty_key}];
+  EXPECT_NE(dirty.find_first_not_of('\0'), std::string::npos);
+  EXPECT_EQ(entries("dirty"), Names{text(7)});
+  const std::string once = dirty;
+  run_brick("first", End::clean);
+  EXPECT_EQ(dirty, once) << "a stored mark is forgotten";
+}
+
 TEST_F(RecoveryTest, OnlyAnUncleanStopFollowedByANewMountMakesTheBrickUnverified) {
   run_brick("first", End::killed, [&] { EXPECT_FALSE(is_unverified()) << "a new brick"; });
   run_brick("first", End::clean, [&] { EXPECT_FALSE(is_unverified()) << "after kill -9"; });

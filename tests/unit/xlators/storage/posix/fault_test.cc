@@ -9,6 +9,7 @@
 
 #include "core/file_read.h"
 #include "protocol/bitrot.h"
+#include "protocol/brick/held_files.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/local/file_revocation.h"
 #include "protocol/local_file.h"
@@ -23,7 +24,8 @@ struct Faults {
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
-  std::atomic<const char*> unreadable_link = nullptr;  ///< The end of its name.
+  std::atomic<const char*> unreadable_link = nullptr;    ///< The end of its name.
+  std::atomic<const char*> name_without_room = nullptr;  ///< A rename to it needs a new block.
   std::atomic<int> list_errno = 0;
   std::atomic<bool> is_frozen = false, is_blocked = false;
 } faults;
@@ -56,6 +58,7 @@ ssize_t __real_fgetxattr(int fd, const char* name, void* value, size_t size);
 ssize_t __real_flistxattr(int fd, char* list, size_t size);
 int __real_fsetxattr(int fd, const char* name, const void* value, size_t size, int flags);
 ssize_t __real_readlinkat(int dirfd, const char* name, char* text, size_t size);
+int __real_renameat(int from_dir, const char* from, int to_dir, const char* to);
 
 int __wrap_fsync(int fd) {
   ++faults.full_syncs;
@@ -88,6 +91,10 @@ int __wrap_fsetxattr(int fd, const char* name, const void* value, size_t size, i
   return is_named(name, faults.unwritable_xattr) ? fail_with(ENOSPC)
                                                  : __real_fsetxattr(fd, name, value, size, flags);
 }
+int __wrap_renameat(int from_dir, const char* from, int to_dir, const char* to) {
+  return is_named(to, faults.name_without_room) ? fail_with(ENOSPC)
+                                                : __real_renameat(from_dir, from, to_dir, to);
+}
 ssize_t __wrap_readlinkat(int dirfd, const char* name, char* text, size_t size) {
   const char* faulty = faults.unreadable_link;
   return faulty && std::string_view(name).ends_with(faulty)
@@ -107,6 +114,7 @@ class PosixFaultTest : public PosixTest {
   void TearDown() override {
     faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
     faults.bad_sector = -1;
+    faults.name_without_room = nullptr;
     faults.unreadable_xattr = faults.unwritable_xattr = faults.unreadable_link = nullptr;
     PosixTest::TearDown();
   }
@@ -157,6 +165,24 @@ TEST_F(PosixFaultTest, AnInterruptedRenameOfADirectorySurvivesStartsWithReadErro
   serve([] {});
   EXPECT_EQ(link_text(handle(gfid)), directory_handle_text(Gfid::root(), "b"));
   EXPECT_FALSE(std::filesystem::is_symlink(next));
+}
+
+TEST_F(PosixFaultTest, AFullDiskReplacesNoFileThatARollbackMayNeed) {
+  serve([&] {
+    const InodePtr old = create(root(), "old")->inode();
+    create(root(), "new");
+    const std::string kept_name = old->gfid().text();
+    faults.name_without_room = kept_name.c_str();
+    Ipc hold{.op = held_files::hold_ipc};
+    hold.xdata.set_gfid(keys::gfid_req, old->gfid());
+    must(hold);
+    EXPECT_EQ(error_of(Rename{.from = Loc::of(root(), "new"), .to = Loc::of(root(), "old")}),
+              Errno::nospc);
+    EXPECT_EQ(must(Lookup{.loc = Loc::of(root(), "old")}).stat.gfid, old->gfid());
+    must(Lookup{.loc = Loc::of(old)});
+    must(Unlink{.loc = Loc::of(root(), "old")});  // a deletion must still make room
+    faults.name_without_room = nullptr;
+  });
 }
 
 TEST_F(PosixFaultTest, AWriteBackErrorReachesEachWriterOnce) {

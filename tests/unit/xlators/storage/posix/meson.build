@@ -8,7 +8,7 @@ test('posix', posix_test, timeout: is_sanitized ? 600 : 120)
 
 posix_fault_test = executable('posix_fault_test', 'fault_test.cc',
   link_whole: posix_lib,
-  link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr,--wrap=readlinkat'],
+  link_args: ['-Wl,--wrap=fsync,--wrap=fdatasync,--wrap=fgetxattr,--wrap=flistxattr,--wrap=fsetxattr,--wrap=readlinkat,--wrap=renameat'],
   dependencies: [posix_deps, gtest_main_dep])
 test('posix_fault', posix_fault_test, timeout: 120)
 
