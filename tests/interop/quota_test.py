@@ -35,8 +35,8 @@ def test_their_client_gets_edquot_on_a_sharded_file(box):
 
 
 def limits(volume):
-    return [(row["path"], row["hard_limit"], row["soft_limit_percent"])
-            for verb in ("list", "list-objects") for row in rows(volume, verb)]
+    return sorted((verb, row["path"], row["hard_limit"], row["soft_limit_percent"])
+                  for verb in ("list", "list-objects") for row in rows(volume, verb))
 
 
 @timeout(400)
