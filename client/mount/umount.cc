@@ -34,7 +34,7 @@ bool drain(const Descriptor& client) {
   // The other errors mean that the client has ended.
   if (!client || !send_message(client.get(), verbs::drain)) return true;
   const Result<Message> answer = receive_message(client.get(), timeout_ms);
-  return answer ? answer->verb == verbs::ok : answer.error() != Errno::again;
+  return answer || (answer.error() != Errno::again && answer.error() != Errno::io);
 }
 
 Result<int> run_umount(std::vector<std::string> words) {
@@ -57,18 +57,17 @@ int run(const std::vector<std::string>& words) {
       words, [](const std::string& word) { return word == "-l" || word == "-f"; });
   const Descriptor client = waits ? connect_to(words.front()) : Descriptor();
   // The first answer also proves that the client has accepted the connection.
-  const bool is_answering = drain(client);
+  const bool is_synced = drain(client);
   const Result<int> status = run_umount(words);
   if (!status) {
     fmt::print(stderr, "umount.fuse.glusterfs: cannot run umount: {}\n", describe(status.error()));
     return exit_failure;
   }
-  if (*status != 0 || (is_answering && drain(client))) return *status;
-  fmt::print(
-      stderr,
-      "umount.fuse.glusterfs: {} is unmounted, but recent changes may not be on the disks of "
-      "the bricks; see the client's log\n",
-      words.front());
+  if (is_synced && (*status != 0 || drain(client))) return *status;
+  fmt::print(stderr,
+             "umount.fuse.glusterfs: {} is {}, but recent changes may not be on the disks of the "
+             "bricks; the client's log names the files\n",
+             words.front(), *status == 0 ? "unmounted" : "still mounted");
   return exit_failure;
 }
 

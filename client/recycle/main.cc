@@ -323,7 +323,7 @@ Result<int> restore(const Request& request, const Place& place, const Contents& 
     Progress::clear();
     fmt::print(stderr,
                "Other processes have deleted these, so they stay in the bin. Name those that you "
-               "want, or add --all:\n");
+               "want. --all restores them too, but an old journal damages its database:\n");
     show_paths(place, selection.others);
   }
   if (!request.is_confirmed && joins_surviving_files(place.mount, contents, selection.chosen, plan))

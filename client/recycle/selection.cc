@@ -26,6 +26,21 @@ bool has_files_in_use(const Result<Directory>& directory) {
   });
 }
 
+/// Returns the last process that has deleted a file in each directory. A program deletes its
+/// journal or its lock file again and again, so such names count only if there are no others.
+std::map<Gfid, std::uint64_t> last_deleters_in(const Contents& contents,
+                                               const std::vector<const Item*>& series) {
+  std::map<std::string_view, std::size_t> deletions;
+  for (const Item& item : contents.items()) ++deletions[item.path];
+  std::map<Gfid, std::uint64_t> of_all, of_single;
+  for (const Item* item : series) {
+    if (item->is_directory()) continue;
+    of_all[item->entry.parent] = item->deleter();
+    if (deletions[item->path] == 1) of_single[item->entry.parent] = item->deleter();
+  }
+  return of_single.empty() ? of_all : of_single;
+}
+
 }  // namespace
 
 Selection select_deletions(const Directory& mount, const Contents& contents,
@@ -33,9 +48,11 @@ Selection select_deletions(const Directory& mount, const Contents& contents,
   std::set<std::uint64_t> file_deleters;
   for (const Item& item : contents.items())
     if (!item.is_directory()) file_deleters.insert(item.deleter());
-  std::map<Gfid, std::uint64_t> last_deleters;
-  for (const Item* item : series)
-    if (!item->is_directory()) last_deleters[item->entry.parent] = item->deleter();
+  const std::map<Gfid, std::uint64_t> last_deleters = last_deleters_in(contents, series);
+  const auto is_of_last_deleter = [&](const Item& item) {
+    const auto last = last_deleters.find(item.entry.parent);
+    return last != last_deleters.end() && last->second == item.deleter();
+  };
   Selection selection;
   std::set<const Item*> others;
   std::set<std::string_view> paths;
@@ -46,12 +63,10 @@ Selection select_deletions(const Directory& mount, const Contents& contents,
     const bool follows_removal =
         parent.removal != nullptr &&
         (file_deleters.contains(parent.removal->deleter()) || mount.child(parent.path));
-    const bool is_chosen =
-        item->path == top ||
-        (!others.contains(parent.removal) &&
-         (follows_removal
-              ? item->deleter() == parent.removal->deleter()
-              : item->is_directory() || item->deleter() == last_deleters.at(item->entry.parent)));
+    const bool is_chosen = item->path == top ||
+                           (!others.contains(parent.removal) &&
+                            (follows_removal ? item->deleter() == parent.removal->deleter()
+                                             : item->is_directory() || is_of_last_deleter(*item)));
     if (is_chosen) {
       selection.chosen.push_back(item);
       paths.insert(item->path);

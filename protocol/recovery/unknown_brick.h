@@ -5,7 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <filesystem>
 #include <string>
+#include <system_error>
 
 #include "core/files.h"
 #include "core/reached.h"
@@ -40,14 +42,41 @@ inline Errno record_as_reverted(const std::string& brick) {
   return written == Errno::ok ? sync_file_system(index) : written;  // also the new directories
 }
 
-/// To be called before each start of a brick of a redundant set. Calls record_as_reverted() unless
-/// a command has added the brick, or a brick process has served it. Returns whether it did. Blocks.
+/// Whether the brick looks as it does after a removal of `*` in its root, which spares the names
+/// that begin with a dot: it has no other name, but the handle of a file without a name. Blocks.
+inline Result<bool> has_lost_its_names(const std::string& brick) {
+  namespace fs = std::filesystem;
+  constexpr int entries_max = 5000, handle_depth = 2;
+  std::error_code error;
+  for (fs::directory_iterator at(brick, error); at != fs::end(at); at.increment(error))
+    if (const std::string name = at->path().filename(); name[0] != '.' && name != "lost+found")
+      return false;
+  if (error) return fail(static_cast<Errno>(error.value()));
+  fs::recursive_directory_iterator at(brick + "/.glusterfs", error);
+  for (int seen = 0; at != fs::end(at) && seen < entries_max; at.increment(error), ++seen) {
+    if (at->path().filename().native().size() != 2) at.disable_recursion_pending();
+    struct stat st{};
+    if (at.depth() == handle_depth && ::lstat(at->path().c_str(), &st) == 0 &&
+        S_ISREG(st.st_mode) && st.st_nlink == 1)
+      return true;
+  }
+  if (error) return fail(static_cast<Errno>(error.value()));
+  return false;
+}
+
+/// To be called before each start of a brick of a redundant set. Calls record_as_reverted() if the
+/// brick has been emptied, or if no command has added it and no brick process has served it.
+/// Returns whether it did. Blocks.
 /// errors  those of the disk, and the brick must not start
 inline Result<bool> distrust_if_unknown(const std::string& brick) {
   // Only a brick process creates the last of these. GlusterFS's does so too, but keeps no record.
   for (const char* sign :
        {new_brick_file, "/.glusterfs/indices/recovery", "/.glusterfs/indices/entry-changes"}) {
-    if (::access((brick + sign).c_str(), F_OK) == 0) return false;
+    if (::access((brick + sign).c_str(), F_OK) == 0) {
+      TRY(const bool is_emptied, has_lost_its_names(brick));
+      if (!is_emptied) return false;
+      break;
+    }
     if (errno != ENOENT) return fail(last_errno());
   }
   reached("recovery: a brick that nothing has prepared or served starts as reverted");

@@ -144,6 +144,22 @@ def test_umount_makes_files_durable_disperse(box):
     umount_makes_files_durable(box, "disperse")
 
 
+def test_umount_reports_the_loss_of_a_closed_file(box):
+    volume, mount = start(box, "replica3")
+    node = volume.node
+    (mount / "report").write_bytes(content("report"))
+    all_lose_power(volume)
+    volume.wait_for_bricks(mount, 3)
+    if not node.product.is_packaged:
+        helpers = box.local("helpers")
+        (helpers / "umount.fuse.glusterfs").symlink_to(node.product.prefix / "sbin/umount.fuse.glusterfs")
+        node.run(["mount", "--bind", helpers, os.path.realpath("/sbin")])
+    unmounted = node.run(["umount", mount.path], check=False)
+    box.mounts.remove(mount)
+    assert unmounted.returncode == 32 and "is unmounted, but recent changes" in unmounted.stderr, unmounted
+    assert "check /report" in mount.log()
+
+
 def test_glfs_fini_makes_files_durable(box):
     volume, _ = start(box, "replica3")
     with GfapiClient(volume.node, volume.node, volume.name) as client:

@@ -51,6 +51,17 @@ def test_a_restore_undoes_no_commit(box):
     assert count_rows(project) == 2 and os.listdir(project / "locks") == []
 
 
+def test_a_database_that_goes_on_committing_does_not_hide_a_deletion(box):
+    mount, project = project_with_database(box)
+    for directory in (project, project / "locks"):
+        commit_row(directory)
+    run(["rm", project / "notes"])
+    commit_row(project)
+    recycle(mount, "restore", "--yes", project, check=False)
+    assert (project / "notes").exists()
+    assert (count_rows(project), count_rows(project / "locks")) == (2, 1)
+
+
 def test_the_deletions_of_several_processes_need_all(box):
     mount, project = project_with_database(box)
     (project / "other").write_text("text")

@@ -162,7 +162,7 @@ def test_a_backup_of_a_running_brick_is_restored_onto_the_same_mount(box: Sandbo
     assert_new_mount_has(model, volume)
 
 
-def empty_in_turn(box: Sandbox, form: str) -> None:
+def empty_in_turn(box: Sandbox, form: str, keeps_hidden: bool = False) -> None:
     """GlusterFS's recipes give a new disk the volume's ID by hand. The ID also outlasts the directory's content."""
     volume, model = start(box, form), box.local("model")
     mount = volume.node.mount(volume.node, volume.name)
@@ -172,7 +172,7 @@ def empty_in_turn(box: Sandbox, form: str) -> None:
     for index, brick in enumerate(volume.bricks):
         volume_id = os.getxattr(brick, "trusted.glusterfs.volume-id")
         volume.kill_brick(signal.SIGTERM, index)
-        for entry in brick.iterdir() if index % 2 else [brick]:
+        for entry in list(brick.glob("[!.]*")) if keeps_hidden else brick.iterdir() if index % 2 else [brick]:
             shutil.rmtree(entry)
         brick.mkdir(exist_ok=True)
         os.setxattr(brick, "trusted.glusterfs.volume-id", volume_id)
@@ -184,6 +184,16 @@ def empty_in_turn(box: Sandbox, form: str) -> None:
 @timeout(240)
 def test_emptied_bricks_of_replica_2_are_refilled(box: Sandbox) -> None:
     empty_in_turn(box, "replica2")
+
+
+@timeout(240)
+def test_replicas_that_have_kept_only_their_hidden_directories_are_refilled(box: Sandbox) -> None:
+    empty_in_turn(box, "replica3", keeps_hidden=True)
+
+
+@timeout(240)
+def test_fragments_that_have_kept_only_their_handles_are_refilled(box: Sandbox) -> None:
+    empty_in_turn(box, "disperse", keeps_hidden=True)
 
 
 @timeout(240)

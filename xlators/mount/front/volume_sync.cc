@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "core/graph_walk.h"
+#include "core/name_text.h"
 #include "core/reached.h"
 #include "core/sync.h"
+#include "protocol/fops/file_client.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/cluster/common/redundant_bricks.h"
 #include "xlators/mount/front/handover.h"
@@ -69,6 +71,23 @@ Result<Void> write_out(Graph& graph, SyncErrors& sync_errors) {
   return written;
 }
 
+/// The bricks know the paths, unless they are down or have lost the files. Suspends.
+void log_paths(Graph& graph, const std::vector<InodePtr>& files, const Log& log) {
+  constexpr KeyName path_key{"glusterfs.gfidtopath"};
+  constexpr std::size_t named_max = 1000;
+  const FileClient volume(graph.top(), {.deadline = graph.lane().now() + std::chrono::seconds(5)});
+  for (const InodePtr& file : files | std::views::take(named_max)) {
+    const Loc loc = Loc::of(file);
+    const Result<DictReply> reply =
+        graph.lane().now() < volume.call().deadline
+            ? volume.send(Getxattr{.loc = loc, .name_ = std::string(path_key.text)})
+            : fail(Errno::timedout);
+    const auto path = reply ? reply->dict.get_text(path_key) : std::nullopt;
+    log.error("check {}", path ? name_text::for_terminal(*path) : describe(loc));
+  }
+  if (files.size() > named_max) log.error("{} more may be affected", files.size() - named_max);
+}
+
 }  // namespace
 
 Result<Void> sync_volume(Graph& graph, SyncErrors& sync_errors, const Log& log) {
@@ -84,14 +103,16 @@ Result<Void> sync_volume(Graph& graph, SyncErrors& sync_errors, const Log& log) 
     if (const Xlator& brick = *graph.xlators()[index];
         synced && has_bad_disk(brick) && !ledger::is_dispensable(brick, nullptr, has_bad_disk))
       synced = std::unexpected(error);
+  std::vector<InodePtr> in_doubt;
   graph.inodes().for_each([&](Inode& file) {
-    if (const Error* const error = failure_of(graph, file, failed); error != nullptr && synced)
-      synced = std::unexpected(*error);
+    const Error* const error = failure_of(graph, file, failed);
+    if (error != nullptr) in_doubt.emplace_back(&file);
+    if (error != nullptr && synced) synced = std::unexpected(*error);
   });
   if (synced) reached("front: all changes of a client are on the disks");
   if (!synced)
-    log.error("recent changes may not be on the disks of the bricks; check those files: {}",
-              describe(synced.error()));
+    log.error("recent changes may not be on the disks of the bricks: {}", describe(synced.error()));
+  log_paths(graph, in_doubt, log);
   return synced;
 }
 

@@ -200,6 +200,8 @@ class Bridge {
   Condition switched_;
   bool has_refused_rename_flags_ = false;  ///< The cause is logged only once.
   front::SyncErrors sync_errors_;
+  /// umount(8) ignores the error of its STATFS, so its helper has yet to report it.
+  bool has_failed_before_unmount_ = false;
   std::list<WaitingLock> waiting_locks_;
   front::LockRequests lock_requests_;
   Recorder recorder_{*this};

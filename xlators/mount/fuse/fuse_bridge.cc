@@ -36,7 +36,10 @@ Result<Void> FuseBridge::drain() {
   const Shield shield;
   const std::lock_guard turn(impl_->graph_change_);
   if (!impl_->graph_) return Void{};
-  return front::sync_volume(*impl_->graph_->graph, impl_->sync_errors_, impl_->log_);
+  const Result<Void> synced =
+      front::sync_volume(*impl_->graph_->graph, impl_->sync_errors_, impl_->log_);
+  if (!std::exchange(impl_->has_failed_before_unmount_, false) && synced) return Void{};
+  return fail(Errno::io, "fuse", "recent changes may not be on the disks of the bricks");
 }
 
 Result<Descriptor> FuseBridge::hold(int directory) {

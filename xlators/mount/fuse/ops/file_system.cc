@@ -38,8 +38,11 @@ Result<Void> statfs(Request& request, fuse_ino_t id) {
     request.fail(sync_volume_of(request) ? Errno::ok : Errno::io);
     return Void{};
   }
-  // After an error, umount(8) looks for the helper. The log has the cause.
-  if (precedes_unmount(request, id)) TRY_VOID(sync_volume_of(request));
+  // After an error, umount(8) looks for the helper.
+  if (precedes_unmount(request, id) && !sync_volume_of(request)) {
+    request.bridge().has_failed_before_unmount_ = true;
+    return fail(Errno::io);
+  }
   TRY(InodePtr inode, request.inode(id == 0 ? NodeTable::root_id : id));
   Statfs op{.loc = Loc::of(std::move(inode))};
   TRY(Statfs::Reply reply, request.send(op));
