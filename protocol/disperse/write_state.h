@@ -10,6 +10,10 @@
 
 namespace ashlar {
 
+/// A brick reads this much of a copied range for the checksum in the fragment's mark. The client
+/// syncs a larger copy, so that no rollback discards either kind when its fragments are whole.
+inline constexpr std::uint64_t checksummed_copy_bytes_max = 1 << 20;
+
 /// Bricks send these numbers to clients.
 enum class WriteState : std::uint8_t {
   fresh = 0,         ///< They are in the cache, and no checkpoint has begun since the first.

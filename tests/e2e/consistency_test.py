@@ -205,7 +205,7 @@ def test_a_late_write_error_reaches_the_writer(box):
     expect_errno(errno.EROFS, os.close, closed)
     expect_errno(errno.EROFS, os.fsync, synced)
     expect_errno(errno.EROFS, os.write, written, b"more")
-    os.close(synced)
+    expect_errno(errno.EROFS, os.close, synced)
     expect_errno(errno.EROFS, os.close, written)
 
 

@@ -4,7 +4,10 @@ import errno
 import os
 import random
 import signal
+import subprocess
+import sys
 
+from lib import restarts
 from lib.case import expect_errno, only_ashlar, quick
 from lib.disks import DiskVolume
 from lib.gfapi_client import GfapiClient
@@ -104,6 +107,50 @@ def test_a_write_through_libgfapi_fails_after_a_power_loss(box):
         all_lose_power(volume)
         assert client.ask("mkdir", "connected") == "ok"
         assert [client.ask("write", "file", "more"), client.ask("close", "file")] == ["EIO", "EIO"]
+
+
+# A descriptor of the test itself would be flushed whenever the test starts a program.
+LOGGER = """
+import os, sys
+log = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+for line in sys.stdin:
+    try:
+        print(os.fsync(log) or 0 if line == "sync\\n" else os.write(log, line.encode()), flush=True)
+    except OSError:
+        print(-1, flush=True)
+"""
+
+
+def test_a_log_goes_on_after_an_outage_that_loses_nothing(box):
+    volume, mount = start(box, "replica3", checkpoints="all")
+    with subprocess.Popen([sys.executable, "-c", LOGGER, mount / "log"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          text=True) as logger:
+        def accepts(line):
+            print(line, file=logger.stdin, flush=True)
+            return int(logger.stdout.readline()) >= 0
+
+        assert accepts("before") and accepts("sync")
+        for index in (0, 1):
+            volume.kill_brick(signal.SIGKILL, index)
+        volume.wait_for_bricks(mount, 1)
+        kept = [line for line in ("one", "two", "three") if accepts(line)]
+        volume.start("force")
+        wait_for("a write after the outage", lambda: accepts("after"))
+        assert accepts("sync")
+    assert (mount / "log").read_text().split() == ["before", *kept, "after"]
+
+
+def test_the_writes_before_a_crash_of_the_client_survive_a_power_loss(box):
+    node = box.node()
+    volume = DiskVolume.on_disks(node, "single", checkpoints="requested")
+    mount = node.mount(node, volume.name, "supervise")
+    with open(mount / "file", "wb", buffering=0) as file:
+        file.write(content("file"))
+        os.close(os.dup(file.fileno()))
+        restarts.crash(mount)
+        all_lose_power(volume)
+        volume.wait_for_bricks(mount, 1)
+    check_files(volume, ["file"])
 
 
 def test_fsync_reports_lost_attributes(box):

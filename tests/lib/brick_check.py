@@ -24,7 +24,7 @@ ROOT = uuid.UUID(int=1)
 _LINKS_WITH_GFID2PATH = 500  # beyond that many names no more gfid2path xattrs are written
 _KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "leases", "journal", "changelogs",
           "quarantine"}
-_KNOWN |= {"quota", "quota.new", "salvage"}
+_KNOWN |= {"quota", "quota.new", "salvage", "claimed", "former"}
 
 
 class BrickCheck:

@@ -105,7 +105,9 @@ Result<Void> Hosts::start_standalone() {
 
 Result<Void> Hosts::probe(std::size_t host, const std::function<bool(std::uint64_t)>& goes_on) {
   const auto about = [](std::size_t one) {
-    return encode(Contact{.uuid = host_uuid(one), .hostnames = {host_name(one)}});
+    return encode(Contact{.uuid = host_uuid(one),
+                          .hostnames = {host_name(one)},
+                          .version = glusterd::pool_version_max});
   };
   const auto after = [&](std::uint64_t step) {
     return goes_on(step) ? Result<Void>() : fail(Errno::timedout, "pool-sim", "no answer");

@@ -24,7 +24,7 @@ INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 ROW = re.compile(r'^ASHLAR_(?:KEY|NAME)\([\w:]+,\s+\w+,\s+"(.+)",\s+\w+,\s+(\w+),\s+\w+\)$', re.M)
 # The texts that have a row for each of several meanings, and the number of those rows. Do not add to them.
 SHARED = {"ashlar.changed-since": 2, "ashlar.checkpoint": 2, "ashlar.lag.pending": 2,
-          "ashlar.names.change": 3, "ashlar.place": 2, "ashlar.rename-expected": 2, "ashlar.unverified-since": 2}
+          "ashlar.names.change": 3, "ashlar.place": 2, "ashlar.rename-expected": 2}
 # These headers name options of translators, or declare the keys of one request that stays within a client.
 BESIDE_THE_TABLE = {"protocol/cluster/generation.h", "protocol/cluster/lag.h", "protocol/cluster/sync_at_close.h",
                     "protocol/mount/failed_changes.h", "protocol/mount/unwritten.h"}

@@ -188,6 +188,13 @@ Nanos ChildGroup::lost_since(ChildSet children, const Fd& fd) const {
   return since;
 }
 
+ChildSet ChildGroup::keepers(ChildSet lost, const Fd& fd) const {
+  ChildSet keeping = all() - lost;
+  for (const std::size_t child : lost)
+    keeping = keeping & brick_account(children_[child].xlator, fd).kept_by;
+  return keeping;
+}
+
 bool ChildGroup::has_unsynced_attributes(const Fd& fd) const {
   return std::ranges::any_of(children_, [&](const Child& child) {
     return brick_account(child.xlator, fd).has_unsynced_attributes();

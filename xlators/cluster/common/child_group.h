@@ -372,7 +372,7 @@ class ChildGroup {
     }
     const ChildSet lost = with_earlier_loss(answers);
     if (const ChildSet useless = before.since(lost_since(lost, *keep));
-        !lost.empty() && !can_restore_from(succeeded(answers) - useless)) {
+        !lost.empty() && !can_restore_from((succeeded(answers) | keepers(lost, *keep)) - useless)) {
       for (const std::size_t child : succeeded(answers) & useless)
         answers[child] = answers[lost.front()];
       return answers;
@@ -401,6 +401,8 @@ class ChildGroup {
   const Error* known_crash(ChildSet children, const Fd& fd);
   /// The time from which any of these children has lost changes to the object.
   Nanos lost_since(ChildSet children, const Fd& fd) const;
+  /// The children that are known to have on their disks what these children have lost.
+  ChildSet keepers(ChildSet lost, const Fd& fd) const;
   bool has_unsynced_attributes(const Fd& fd) const;
   /// A write fails if too many children are full, whichever reply the caller passes on.
   template <class AnswersOfFop>

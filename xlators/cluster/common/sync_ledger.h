@@ -132,12 +132,14 @@ class Account {
     ++losses_;
     if (!probably_written) owe_to_next_sync(error);
     crashed_at_ = std::min(crashed_at_, time);
+    kept_by = {};
     write_off();
     unchecked_since = never;
   }
   /// The brick has reported a failed write-back, which can concern any change since the last sync.
   void record_failed_write_back() {
     lost_since_ = Nanos::min();
+    kept_by = {};
     unchecked_since = never;
     ++doubts_;
   }
@@ -148,10 +150,6 @@ class Account {
   /// Other bricks have synced all changes, so their loss on this brick is no error.
   void record_sync_elsewhere() {
     write_off();
-    cancel_due_loss();
-  }
-  /// Other bricks have the lost changes on their disks.
-  void cancel_due_loss() {
     if (!std::exchange(is_due_, false)) return;
     is_due_for_heal_ = false;
     cancelled_ = losses_;
@@ -161,6 +159,8 @@ class Account {
   LossCount losses() const { return losses_; }
   /// The loss that no sync has reported yet, or null.
   const Error* due_loss() const { return is_due_ ? loss_.get() : nullptr; }
+  /// Whether changes can still be lost, or are lost and not known to be on other disks.
+  bool is_at_risk() const { return has_unsynced_changes() || (is_due_ && kept_by.empty()); }
   /// The time of the first crash that has cost changes, or `never`. No sync resets it.
   Nanos crashed_at() const { return crashed_at_; }
 
@@ -193,6 +193,8 @@ class Account {
   Nanos unchecked_since = never;
   /// For a set: the children that cannot restore this client's changes since the last sync.
   MissedChanges missed;
+  /// For a brick with a due loss: the peers whose checkpoints have covered the lost changes.
+  ChildSet kept_by;
 
  private:
   /// Acknowledged changes of the object's data, attributes or names, through any fd, and how many
@@ -268,7 +270,9 @@ inline Account* find_account(Inode& inode, const Xlator& keeper) {
 
 /// The protocol/client that is `child`, or below it.
 inline const Xlator& brick_below(const Xlator& child) {
-  return child.children().empty() ? child : brick_below(*child.children().front());
+  const Xlator* leaf = &child;
+  while (!leaf->children().empty()) leaf = leaf->children().front();
+  return *leaf;
 }
 
 /// A translator that needs more than its accounts from the previous graph; found by dynamic_cast.

@@ -2,6 +2,7 @@
 // within its own fragments (docs/internals/clones.md).
 #include <mutex>
 
+#include "protocol/disperse/write_state.h"
 #include "xlators/cluster/common/clone_support.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/disperse.h"
@@ -108,6 +109,9 @@ Result<CopyFileRange::Reply> Disperse::copy_locked(Call& call, const CopyFileRan
       destination.leave_in_doubt(ChangeType::data);
     return std::unexpected(grown.error());
   }
+  // The copy stands, and the next fsync reports a disk error.
+  if (group_.fragment_bytes(bytes) > checksummed_copy_bytes_max)
+    (void)destination.sync_internally();
   reply.copied = static_cast<std::uint32_t>(bytes);
   reply.stat = copied->stat;
   reply.poststat = grown->poststat;

@@ -11,6 +11,7 @@
 #include "protocol/caller_flags.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/sync_ledger.h"
+#include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/sync_errors.h"
 
 namespace ashlar::front {
@@ -119,7 +120,10 @@ Result<Void> decide_doubts(Graph& graph, const Call& caller, const FdPtr& fd) {
 bool has_lost_writes(Fd& fd) { return loss_of(fd) != nullptr; }
 
 void fail_writes(Fd& fd, const Error& loss) {
-  if (loss_of(fd) == nullptr) WriterVerdict::of(fd).loss = loss;
+  if (loss_of(fd) != nullptr) return;
+  // The error outlasts an outage, and must not suggest that the bricks are still down.
+  const bool is_lasting = SyncErrors::is_disk_error(loss.code) || !is_outage(loss);
+  WriterVerdict::of(fd).loss = is_lasting ? loss : Error(Errno::io, loss.origin, describe(loss));
 }
 
 void take_over_lost_writes(Fd& old, Fd& next) {

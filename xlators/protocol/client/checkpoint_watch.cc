@@ -107,8 +107,8 @@ void CheckpointWatch::cover(std::uint64_t changes, Nanos recorded_at) {
       reached("client: a checkpoint settles an account");
       account.record_checkpoint();
     }
-    ledger::cancel_hidden_losses(client_.graph(), *inode);
-    if (account.has_unsynced_changes() || account.due_loss() != nullptr)
+    ledger::note_kept_changes(client_.graph(), *inode);
+    if (account.is_at_risk())
       kept_.push_back(inode);
     else
       known.last_change = 0;

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "core/dict.h"
+#include "core/fops.h"
 #include "core/inode.h"
 #include "core/lane.h"
+#include "core/result.h"
 
 namespace ashlar::client {
 

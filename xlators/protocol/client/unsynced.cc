@@ -121,11 +121,11 @@ void UnsyncedChanges::check_for_crash(const Cache& before, Nanos lost_at) {
     // Recovery may prefer a peer that has lost power too, although a checkpoint of this brick has
     // covered more. This brick therefore cannot hide the loss of that peer.
     if (checkpoints.is_active() && !known->has_unsynced_changes() &&
-        ledger::is_unsettled_in_set(client_, inode))
+        ledger::is_at_risk_in_set(client_, inode))
       record_change(InodePtr(&inode));
     known->record_crash(error, lost_at, checkpoints.uncovered_since(inode),
                         !checkpoints.is_active() && !known->has_cached_changes(lost_at));
-    ledger::cancel_hidden_losses(client_.graph(), inode);
+    ledger::note_kept_changes(client_.graph(), inode);
   });
 }
 

@@ -210,11 +210,12 @@ TEST_P(GrantsTest, AReadOnlyGrantChangesNothingOnTheBrick) {
                          "statfs",   "access",   "getxattr",  "fgetxattr", "inodelk",  "entrylk",
                          "fentrylk", "finodelk", "read",      "flush",     "fsync",    "fsyncdir",
                          "readdir",  "readdirp", "rchecksum", "seek"};
-  const Names asking = {
-      "begin name session", "list name records",   "complete gfid",        "check brick",
-      "clone support",      "renew lease",         "probe receiver",       "query lost writes",
-      "query peer counts",  "report thin arbiter", "list pending changes", "hold lead",
-      "release lead",       "query lead",          "list open records",    "migration support"};
+  const Names asking = {"begin name session",  "list name records",    "complete gfid",
+                        "check brick",         "clone support",        "renew lease",
+                        "probe receiver",      "query lost writes",    "query peer counts",
+                        "report thin arbiter", "list pending changes", "hold lead",
+                        "release lead",        "query lead",           "list open records",
+                        "migration support",   "await checkpoint"};
   with_real_brick([&] {
     fill();
     ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::read)));

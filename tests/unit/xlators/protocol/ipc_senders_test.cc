@@ -32,8 +32,12 @@ class IpcSendersTest : public PairTest {
       if (answered_by_client.contains(row.number)) continue;
       arrived.clear();
       const Result<Ipc::Reply> reply = send(Ipc{.op = row.number}, {.pid = pid});
-      // Without a storage translator the server has no lead, but it has admitted the request.
-      if (reply || (lead::is_request(row.number) && reply.error() == Errno::opnotsupp))
+      // Without the translators below it, the server has no lead and no checkpoints, but it has
+      // admitted the request.
+      const bool is_of_checkpoints =
+          row.number == checkpoints::take_ipc || row.number == checkpoints::time_ipc;
+      if (reply || (lead::is_request(row.number) && reply.error() == Errno::opnotsupp) ||
+          (is_of_checkpoints && reply.error() == Errno::nosys))
         names.insert(row.name);
       else
         EXPECT_EQ(reply.error().code, Errno::perm) << row.name;
@@ -52,13 +56,15 @@ class IpcSendersTest : public PairTest {
       lag::leave_ipc, lag::return_ipc, mapped_writes::hold_ipc, mapped_writes::release_ipc};
   const std::set<std::uint32_t> answered_by_server = {
       seal::set_ipc, lag::check_ipc, thin_arbiter_report::ipc, late_clients::query_ipc};
-  const Names of_any_client = {
-      "check brick",        "clone support",        "renew lease",       "probe receiver",
-      "begin replication",  "save progress",        "query lost writes", "query peer counts",
-      "update peer counts", "make loss final",      "set stray aside",   "report thin arbiter",
-      "begin name session", "propose outcome",      "report outcomes",   "list name records",
-      "complete gfid",      "list pending changes", "hold lead",         "release lead",
-      "query lead",         "list open records",    "migration support", "create deleted file"};
+  const Names of_any_client = {"check brick",        "clone support",     "renew lease",
+                               "probe receiver",     "begin replication", "save progress",
+                               "query lost writes",  "query peer counts", "update peer counts",
+                               "make loss final",    "set stray aside",   "report thin arbiter",
+                               "begin name session", "propose outcome",   "report outcomes",
+                               "list name records",  "complete gfid",     "list pending changes",
+                               "hold lead",          "release lead",      "query lead",
+                               "list open records",  "migration support", "create deleted file",
+                               "take checkpoint",    "await checkpoint",  "report an absent peer"};
   const Names of_heal_daemon =
       joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes",
                              "list deleted files", "discard deleted file"});

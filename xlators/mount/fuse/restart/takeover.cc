@@ -185,6 +185,11 @@ Result<Void> Takeover::for_each_working_handle(Result<Void> (Takeover::*step)(Ha
 Result<Void> Takeover::reopen_file(Handle& handle) {
   TRY(FdPtr fd, reopen(bridge_, handle.fd, handle.is_dir));
   handle.fd = std::move(fd);
+  // The ledger has ended with the crashed process, so nothing would report a later loss.
+  if (!stop_ && front::lost_writes::is_writer(handle.fd))
+    if (const Result<Void> synced = front::sync_for_handover(*bridge_.graph_->graph, handle.fd);
+        !synced)
+      front::fail_writes(*handle.fd, synced.error());
   return Void{};
 }
 

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <utility>
 
+#include "protocol/disperse/write_state.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/data/data_file.h"
@@ -100,6 +101,16 @@ void add_checksum_change(UnsyncedWrite& write, const DataFile& file, const Chang
     change -= *cut;
   }
   write.checksum_change = change;
+}
+
+/// An empty write that extends the file takes in what copy_file_range has put behind its end.
+void add_copied_bytes(UnsyncedWrite& write, const DataFile& file, const Node& node,
+                      const ChangeRecord& record) {
+  if (!write.checksum_change || record.size_after <= record.size_before) return;
+  const Result<std::uint32_t> copied = read_current_point(node).and_then([&](const SyncPoint& old) {
+    return tail_checksum::of_file(file.fd(), old.length, record.length, checksummed_copy_bytes_max);
+  });
+  write.checksum_change = copied ? std::optional(*write.checksum_change + *copied) : std::nullopt;
 }
 
 /// Writes only if the file has other bytes there: a full disk refuses to write zeros into a hole
@@ -199,6 +210,7 @@ Result<WriteState> write_versioned(const Brick& brick, const Gfid& gfid, const N
   if (!saved) return brick.fail(saved.error().code);
   UnsyncedWrite unsynced = wanted.unsynced;
   add_checksum_change(unsynced, fragment, record, ranges, data, *saved);
+  if (data.empty()) add_copied_bytes(unsynced, fragment, file, record);
   TRY(const WriteState state, prepare_unsynced_write(brick, gfid, file, unsynced, ranges));
   if (const Errno recorded = brick.changes().write(gfid, record, *saved); recorded != Errno::ok)
     return brick.fail(recorded, "cannot save the old data of a write in .glusterfs/last-changes");

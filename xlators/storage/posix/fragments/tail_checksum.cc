@@ -69,7 +69,8 @@ std::uint32_t of_write(std::span<const write_ranges::Range> ranges, const Payloa
   return sum;
 }
 
-Result<std::uint32_t> of_file(int fd, std::uint64_t begin, std::uint64_t end) {
+Result<std::uint32_t> of_file(int fd, std::uint64_t begin, std::uint64_t end,
+                              std::uint64_t bytes_max) {
   constexpr std::uint64_t step_bytes = 1 << 20;
   std::vector<std::byte> buffer(std::min(step_bytes, end - std::min(begin, end)));
   std::uint32_t sum = 0;
@@ -80,6 +81,8 @@ Result<std::uint32_t> of_file(int fd, std::uint64_t begin, std::uint64_t end) {
     at = std::max(at, static_cast<std::uint64_t>(data) / term_bytes * term_bytes);
     if (at >= end) break;
     const std::size_t wanted = std::min(step_bytes, end - at);
+    if (wanted > bytes_max) return fail(Errno::fbig);
+    bytes_max -= wanted;
     const ssize_t got = ::pread(fd, buffer.data(), wanted, static_cast<off_t>(at));
     if (got < 0) return fail(last_errno());
     sum += of_bytes(at, std::span(buffer).first(static_cast<std::size_t>(got)));

@@ -19,7 +19,9 @@ std::uint32_t of_state(std::uint64_t version, std::uint64_t size);
 std::uint32_t of_bytes(std::uint64_t offset, std::span<const std::byte> bytes);
 /// `data` has the bytes of the ranges, one after another.
 std::uint32_t of_write(std::span<const write_ranges::Range> ranges, const Payload& data);
-/// Skips holes, and ends early at the end of the file. Blocks. errors  those of the file system
-Result<std::uint32_t> of_file(int fd, std::uint64_t begin, std::uint64_t end);
+/// Skips holes, and ends early at the end of the file. Blocks.
+/// errors  fbig: the range has more data than `bytes_max` · those of the file system
+Result<std::uint32_t> of_file(int fd, std::uint64_t begin, std::uint64_t end,
+                              std::uint64_t bytes_max = UINT64_MAX);
 
 }  // namespace ashlar::posix::tail_checksum

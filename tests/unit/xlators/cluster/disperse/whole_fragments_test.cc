@@ -68,6 +68,22 @@ TEST_F(WholeFragmentsTest, ANewFileIsNotRolledBack) {
     }));
 }
 
+TEST_F(WholeFragmentsTest, ACopyWithinTheVolumeIsNotRolledBack) {
+  for (const std::uint32_t size : {300'001U, 3U << 20})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      const std::string content = scene.write(0, size);
+      ASSERT_TRUE(scene.sync());
+      write_and_cut_power(scene, [&](GroupClient& client, const FdPtr& fd) {
+        const auto copied = client.send(CopyFileRange{.from = scene.fd, .to = fd, .size = size});
+        EXPECT_TRUE(copied && copied->copied == size) << (copied ? "" : describe(copied.error()));
+        return std::string();
+      });
+      group.start_all();
+      EXPECT_TRUE(read_anew(group, "new") == content.substr(0, 1 << 20)) << size;
+    }));
+}
+
 TEST_F(WholeFragmentsTest, HealRebuildsAFragmentThatIsNotWhole) {
   REQUIRE_BRICKS(simulate(1, small_group, [](SimGroup& group) {
     Scene scene(group);

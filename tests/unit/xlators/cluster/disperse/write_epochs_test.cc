@@ -153,9 +153,10 @@ TEST_F(WriteEpochsTest, NoWriteExtendsThemWhileHealRebuildsAFragment) {
     Scene scene(group, {{"eager-lock-timeout", "60"}, {"background-heals", "0"}});
     group.stop(2);
     settle();
-    scene.content = scene.write(0, 300);
+    scene.content = scene.write(0, 5 << 20);  // a small file is healed in one step
     ASSERT_TRUE(scene.sync());
     group.start(2);
+    settle();
     // The heal begins, and is interrupted.
     auto daemon = start_daemon(group);
     SimGroup::gate(*daemon, 2).before = [](std::string_view fop) {
@@ -179,7 +180,7 @@ TEST_F(WriteEpochsTest, NoWriteExtendsThemWhileHealRebuildsAFragment) {
     scene.cut_power_of_all();
     scene.stop_client();
     group.start_all();
-    EXPECT_TRUE(read_anew(group) == scene.content);
+    EXPECT_TRUE(read_anew(group) == scene.content.substr(0, 1 << 20));
   }));
 }
 

@@ -254,6 +254,7 @@ TEST_F(IncompleteReplicaTest, AHealInTheClientDoesNotConsumeTheReportOfALoss) {
     in_other_client([](GroupClient& other) { make_file(other, "f", "old"); });
     const InodePtr file = named(client, "f").inode;  // keeps the client's state of the file
     group->stop(1);
+    this_fiber::sleep_for(std::chrono::seconds(3));  // the first brick takes a checkpoint
     append(client);
     lose_append(0);
     group->start(1);

@@ -104,11 +104,13 @@ TEST_F(NameLocksTest, AFileIsSavedInElevenRoundTrips) {
   });
 }
 
-TEST_F(NameLocksTest, ALinkAcrossSubvolumesTakesFourRoundTrips) {
+TEST_F(NameLocksTest, ALinkAcrossSubvolumesTakesFiveRoundTrips) {
   with_directory([&](App& app, App& other) {
-    const std::string file = file_on(app, 0), name = free_name_on(app, 1);
-    EXPECT_EQ(trips_of(app, Link{.from = app.at(file), .to = app.name(name)}), 4);
-    EXPECT_EQ(other.read(name), file);
+    for (const int trips : {6, 5}) {  // the first link also syncs the directory
+      const std::string file = file_on(app, 0), name = free_name_on(app, 1);
+      EXPECT_EQ(trips_of(app, Link{.from = app.at(file), .to = app.name(name)}), trips);
+      EXPECT_EQ(other.read(name), file);
+    }
   });
 }
 

@@ -143,14 +143,15 @@ TEST_P(PutMessagesTest, ALoggedFileTakesOneMessage) {
         this_fiber::sleep_for(5ms);
       });
     };
+    settled([&](const Loc& loc) { create_plain(app, loc); });  // includes the mount's first grants
     EXPECT_LE(settled([&](const Loc& loc) { create_plain(app, loc); }), 1.3);
     EXPECT_LE(settled([&](const Loc& loc) { app.create(loc, "content"); }), 1.3);
     EXPECT_EQ(counter(app, "failed-changes"), 0U);
     App other = mount("other", "off");
-    EXPECT_EQ(other.read("d1/7"), "content");
     EXPECT_EQ(other.read("d2/7"), "content");
-    EXPECT_EQ(other.stat("d2/7").mode, S_IFREG | 0644U);
-    EXPECT_EQ(other.stat("d2/7").mtime.sec, 1000);
+    EXPECT_EQ(other.read("d3/7"), "content");
+    EXPECT_EQ(other.stat("d3/7").mode, S_IFREG | 0644U);
+    EXPECT_EQ(other.stat("d3/7").mtime.sec, 1000);
   });
 }
 
