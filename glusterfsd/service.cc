@@ -12,8 +12,10 @@
 #include "client/unreachable_bricks.h"
 #include "core/check.h"
 #include "core/exit_cause.h"
+#include "core/graph_walk.h"
 #include "glusterfsd/statedump_directory.h"
 #include "protocol/mount/state_directory.h"
+#include "protocol/recovery/checkpoints.h"
 #include "rpc/rdma/module.h"
 #include "xlators/mount/front/statedump.h"
 
@@ -238,6 +240,15 @@ void Service::end(const char* why) {
   ended_.notify_all();
 }
 
+/// The brick syncs again when it has closed its connections, but cannot tell its clients of that.
+/// They would take their last changes for unsynced. Suspends.
+static void announce_last_checkpoint(Graph& graph) {
+  for (Xlator* xlator : translators_of(graph))
+    if (auto* const source = dynamic_cast<checkpoints::Source*>(xlator))
+      (void)source->take_checkpoint();                  // it logs a failure, and tells the clients
+  this_fiber::sleep_for(std::chrono::milliseconds(1));  // the connections send the notices
+}
+
 void Service::shut_down() {
   Shield shield;
   if (arguments_.is_brick()) source_.sign_out();
@@ -251,6 +262,7 @@ void Service::shut_down() {
   nursery_.close();
   path_healer_.stop();
   if (brick_ops_) brick_ops_->stop();
+  if (arguments_.is_brick() && follower_.graph()) announce_last_checkpoint(*follower_.graph());
   follower_.stop();
 }
 

@@ -76,6 +76,36 @@ def test_a_writer_fails_after_a_power_loss_disperse(box):
     a_writer_fails_after_a_power_loss(box, "disperse")
 
 
+def a_copy_of_many_files_meets_a_power_loss(box, form, bricks):
+    """Returns the errors of the files that follow the power loss."""
+    volume, mount = start(box, form)
+    for number in range(6):
+        (mount / f"early{number}").write_bytes(content("early"))
+    volume.lose_power(*bricks)
+    volume.restore_power(*bricks)
+    volume.wait_for_bricks(mount, len(volume.bricks))
+    errors = []
+    for number in range(3):
+        try:
+            (mount / f"late{number}").write_bytes(content("late"))
+        except OSError as error:
+            errors.append(error.errno)
+    assert ("closed files" in mount.log()) == bool(errors)
+    return errors
+
+
+def test_a_copy_of_many_files_fails_after_a_power_loss_2x3(box):
+    assert a_copy_of_many_files_meets_a_power_loss(box, "2x3", range(6)) == [errno.EIO]
+
+
+def test_a_copy_of_many_files_fails_beyond_the_redundancy_of_disperse(box):
+    assert a_copy_of_many_files_meets_a_power_loss(box, "disperse", (0, 1)) == [errno.EIO]
+
+
+def test_a_copy_of_many_files_goes_on_within_the_redundancy(box):
+    assert a_copy_of_many_files_meets_a_power_loss(box, "disperse", (0,)) == []
+
+
 def a_writer_goes_on_after_the_loss_of_one_brick(box, form):
     volume, mount = start(box, form)
     data = content("file")
@@ -213,6 +243,14 @@ def test_glfs_fini_makes_files_durable(box):
         assert [client.ask("grow", "file", 1), client.ask("fini")] == ["ok", "ok"]
     all_lose_power(volume)
     assert (volume.node.mount(volume.node, volume.name) / "file").read_bytes() == b"g" * MIB
+
+
+def test_glfs_fini_succeeds_after_a_clean_stop_of_the_bricks(box):
+    volume, _ = start(box, "replica3")
+    with GfapiClient(volume.node, volume.node, volume.name) as client:
+        assert client.ask("grow", "file", 1) == "ok"
+        volume.stop()
+        assert client.ask("fini") == "ok"
 
 
 def test_glfs_fini_reports_the_loss_of_a_closed_file(box):

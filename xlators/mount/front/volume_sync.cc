@@ -6,12 +6,11 @@
 #include <vector>
 
 #include "core/graph_walk.h"
-#include "core/name_text.h"
 #include "core/reached.h"
 #include "core/sync.h"
-#include "protocol/fops/file_client.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/cluster/common/redundant_bricks.h"
+#include "xlators/mount/front/closed_files.h"
 #include "xlators/mount/front/handover.h"
 
 namespace ashlar::front {
@@ -69,23 +68,6 @@ Result<Void> write_out(Graph& graph, SyncErrors& sync_errors) {
   if (written && sync_errors.size() > errors)
     return fail(Errno::io, {}, "the bricks have refused a change that was acknowledged earlier");
   return written;
-}
-
-/// The bricks know the paths, unless they are down or have lost the files. Suspends.
-void log_paths(Graph& graph, const std::vector<InodePtr>& files, const Log& log) {
-  constexpr KeyName path_key{"glusterfs.gfidtopath"};
-  constexpr std::size_t named_max = 1000;
-  const FileClient volume(graph.top(), {.deadline = graph.lane().now() + std::chrono::seconds(5)});
-  for (const InodePtr& file : files | std::views::take(named_max)) {
-    const Loc loc = Loc::of(file);
-    const Result<DictReply> reply =
-        graph.lane().now() < volume.call().deadline
-            ? volume.send(Getxattr{.loc = loc, .name_ = std::string(path_key.text)})
-            : fail(Errno::timedout);
-    const auto path = reply ? reply->dict.get_text(path_key) : std::nullopt;
-    log.error("check {}", path ? name_text::for_terminal(*path) : describe(loc));
-  }
-  if (files.size() > named_max) log.error("{} more may be affected", files.size() - named_max);
 }
 
 }  // namespace

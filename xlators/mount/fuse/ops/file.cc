@@ -3,6 +3,7 @@
 
 #include "protocol/fops/gone.h"
 #include "protocol/lock_keys.h"
+#include "xlators/mount/front/closed_files.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/request.h"
 
@@ -248,11 +249,16 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
         },
         &interrupt);
   if (has_locks) forget_locks(request.bridge(), *node, request.call().lk_owner);
+  const InodePtr written = front::lost_writes::is_writer(fd) ? fd->inode() : InodePtr();
   const Result<Flush::Reply> outcome = send_flush(request, std::move(fd));
   fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
   if (!outcome) return fail(interrupt.came ? Errno::intr : outcome.error().code);
   if (node = request.bridge().nodes_.find(id); node)
     request.bridge().recorder_.changes_completed(request.graph(), *node);
+  if (written)
+    TRY_VOID(front::report_closed_files(request.graph(), *written,
+                                        static_cast<std::int32_t>(request.thread()),
+                                        request.bridge().log_));
   // Every close reports the error, because a child process may close the file first.
   const Handle* flushed = request.bridge().find_handle(info->fh);
   request.fail(flushed ? flushed->write_error : Errno::ok);
