@@ -15,7 +15,7 @@
 #include <cstring>
 #include <memory>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::cli {
 namespace {

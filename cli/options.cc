@@ -8,7 +8,7 @@
 #include <cctype>
 
 #include "cli/commands/help.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

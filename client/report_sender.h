@@ -1,4 +1,4 @@
-// ReportSender: sends the reports that translators post on a lane to glusterd (core/report.h).
+// ReportSender: sends the reports that translators post on a lane to glusterd (core/reports/report.h).
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/log.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "rpc/client.h"
 #include "rpc/codec/reports.h"
 

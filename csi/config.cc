@@ -7,8 +7,8 @@
 #include <cctype>
 #include <initializer_list>
 
-#include "core/files.h"
 #include "core/log.h"
+#include "core/storage/files.h"
 #include "csi/json_fields.h"
 #include "csi/names.h"
 #include "protocol/json/bytes.h"

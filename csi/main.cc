@@ -11,8 +11,8 @@
 #include <map>
 #include <span>
 
-#include "core/daemon.h"
 #include "core/log.h"
+#include "core/process/daemon.h"
 #include "csi/grpc_server.h"
 #include "csi/node/mounter.h"
 

@@ -8,8 +8,8 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "core/daemon.h"
-#include "core/log_settings.h"
+#include "core/log/log_settings.h"
+#include "core/process/daemon.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/container.h"
 #include "glusterd/health/health.h"

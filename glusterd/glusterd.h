@@ -1,7 +1,7 @@
 // Glusterd: owns all components of the management daemon and runs them from startup to shutdown.
 #pragma once
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "glusterd/console/console.h"
 #include "glusterd/server/cli_server.h"
 #include "glusterd/server/listener.h"

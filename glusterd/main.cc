@@ -7,9 +7,9 @@
 #include <filesystem>
 #include <memory>
 
-#include "core/daemon.h"
-#include "core/log_settings.h"
-#include "core/real_lane.h"
+#include "core/log/log_settings.h"
+#include "core/process/daemon.h"
+#include "core/runtime/real_lane.h"
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/glusterd.h"
 #include "glusterd/settings.h"

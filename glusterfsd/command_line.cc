@@ -12,9 +12,9 @@
 
 #include "client/places.h"
 #include "client/volfile_source.h"
-#include "core/log_settings.h"
+#include "core/log/log_settings.h"
 #include "core/options.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "rpc/tls/secure_access.h"
 
 namespace ashlar {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "client/places.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "rpc/client.h"
 #include "rpc/codec/messages.h"
 

@@ -8,7 +8,7 @@
 #include "client/arguments.h"
 #include "client/volfile_follower.h"
 #include "core/graph.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "glusterfsd/admin/brick_ops.h"
 #include "glusterfsd/brick_spans.h"
 #include "glusterfsd/path_healer.h"

@@ -12,8 +12,8 @@
 #include <span>
 #include <vector>
 
-#include "core/file_read.h"
 #include "core/iobuf.h"
+#include "core/storage/file_read.h"
 #include "protocol/bitrot.h"
 #include "protocol/crc32c.h"
 

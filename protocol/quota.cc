@@ -8,7 +8,7 @@
 #include <system_error>
 #include <tuple>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::quota {
 namespace {

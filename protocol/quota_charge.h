@@ -7,11 +7,11 @@
 #include <string_view>
 #include <vector>
 
-#include "core/brick_xattrs.h"
 #include "core/dict.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
 #include "core/result.h"
+#include "core/storage/brick_xattrs.h"
 #include "protocol/quota.h"
 
 namespace ashlar::quota {

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::recycle {
 namespace {

@@ -7,7 +7,7 @@
 #include <array>
 
 #include "core/check.h"
-#include "core/transfer.h"
+#include "core/runtime/transfer.h"
 #include "rpc/codec/payload_checksum.h"
 #include "rpc/codec/record_checksum.h"
 

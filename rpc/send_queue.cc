@@ -1,7 +1,7 @@
 // The outgoing queue of a connection, which batches messages into few system calls.
 #include "rpc/send_queue.h"
 
-#include "core/network_transfers.h"
+#include "core/runtime/network_transfers.h"
 #include "rpc/codec/payload_checksum.h"
 #include "rpc/shm/memory.h"
 #include "rpc/transport/transfer_io.h"

@@ -82,7 +82,7 @@ class Tidy(unittest.TestCase):
                      "auto f = &::lremovexattr;", "syscall(SYS_fgetxattr, fd);", "syscall(getxattrat_number, fd);"):
             self.assertEqual(len(problems(line)), 1, line)
         self.assertEqual(problems("Result<Void> getxattr(int); file.getxattr(n); auto f = &Ops::getxattr;"), [])
-        self.assertEqual(problems("::getxattr(p, n, v, 1);", "core/brick_xattrs.cc"), [])
+        self.assertEqual(problems("::getxattr(p, n, v, 1);", "core/storage/brick_xattrs.cc"), [])
 
     def test_finds_includes_across_layers(self):
         self.assertEqual(problems('#include "core/x.h"\n#include "xlators/features/x/y/z.h"'), [])

@@ -38,15 +38,16 @@ THREAD_LOCK = re.compile(
     r"|\bpthread_(mutex|rwlock|cond|spin)\w*"
 )
 # Exempt from both patterns: the runtime itself, the program that has no lane, and the library that threads call.
-THREADED = ("core/real_lane", "core/lent_lane", "core/log", "core/iobuf.cc", "cli/", "client/libgfapi/")
+THREADED = ("core/runtime/real_lane", "core/runtime/lent_lane", "core/log", "core/runtime/iobuf.cc", "cli/")
+THREADED += ("client/libgfapi/",)
 THREADED += ("client/recycle/restore.cc",)  # gluster-recycle has no lane either
 THREADED += ("glusterfsd/restart/supervisor.cc",)  # nor has the parent of a supervised mount
 THREADED += ("xlators/mount/fuse/cache/notifier_thread.cc",)  # this thread must not share the lane's descriptors
 THREADED += ("csi/",)  # gRPC calls the driver on threads, and libgfapi blocks
 # Folders that may use thread-level locks, with the reason.
 MAY_LOCK = {
-    "core/report.cc": "all lanes of a process share the table of sinks",
-    "core/xlator.cc": "all lanes of a process share the names of the translators",
+    "core/reports/report.cc": "all lanes of a process share the table of sinks",
+    "core/graph/xlator.cc": "all lanes of a process share the names of the translators",
     "xlators/storage/posix/": "offloaded system calls run on several threads and share the state of an inode",
     "xlators/features/index/": "offloaded reads of an index directory share its stream",
     "glusterd/services/creation_journal.": "all its methods run in offloaded work",
@@ -55,7 +56,7 @@ MAY_LOCK = {
     "rpc/shm/": "buffers in shared memory are released on any thread",
 }
 
-FOLDER_SOURCES_MAX = 40  # core/ is exempt, because the paths of its headers are public
+FOLDER_SOURCES_MAX = 40
 FILE_LINES_MAX = 800
 FUNCTION_LINES_MAX = 70
 COMMENT_COLUMNS_MAX = 100
@@ -112,7 +113,7 @@ XATTR_CALL = re.compile(r"(?<![\w>])::[lf]?(get|set|list|remove)xattr\b|(?<![\w.
                         r"|(?<![\w.>:&])(?<!> )(get|set|list|remove)xattr\s*\("
                         r"|\b(SYS_|__NR_)\w*xattr\w*|\b\w+xattrat\w*")
 MAY_CALL_XATTR = {
-    "core/brick_xattrs.cc": "it maps the names",
+    "core/storage/brick_xattrs.cc": "it maps the names",
     "xlators/storage/posix/backend/node.cc": "it applies StoredName to the calls that take a directory descriptor",
     "client/recycle/": "gluster-recycle works on a mount",
 }
@@ -222,7 +223,7 @@ def check_xattr_calls(path, code):
         return
     for found in XATTR_CALL.finditer(code):
         yield (f"{path}:{line_number(code, found.start())}: {found.group().strip(':( ')} bypasses the brick's form of "
-               "xattrs; use core/brick_xattrs.h")
+               "xattrs; use core/storage/brick_xattrs.h")
 
 
 def check_lines(path, text):
@@ -286,7 +287,7 @@ def check_words(path, text):
 def check_tree(files):
     folders = collections.Counter(map(posixpath.dirname, product_sources(files)))
     for folder, count in folders.items():
-        if count > FOLDER_SOURCES_MAX and folder != "core":
+        if count > FOLDER_SOURCES_MAX:
             yield f"{folder}: {count} source files, and the limit is {FOLDER_SOURCES_MAX}; make subfolders by job"
     if files.get("ARCHITECTURE.md", "").count("\n") > ARCHITECTURE_LINES_MAX:
         yield f"ARCHITECTURE.md: more than {ARCHITECTURE_LINES_MAX} lines; move details to docs/internals"

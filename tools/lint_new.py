@@ -34,6 +34,7 @@ LIBRARY_HEADERS = ("bits/stdc++.h", "fmt/format.h", "fmt/ranges.h", "nlohmann/js
 PRECOMPILE_RUNS_MIN = 6
 GCC_WARNINGS = ("-Werror", "-Wall", "-Wextra", "-Wconversion", "-Wshadow", "-Wno-missing-field-initializers",
                 "-Wno-subobject-linkage")
+OWN_HEADER = re.compile(r'#include ".+\.h"')
 STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\\n])*"|'\\?.'|//.*NOLINT.*)|//.*""")
 
 
@@ -87,8 +88,13 @@ def origins(commit: str) -> dict[str, str]:
 
 
 def code_lines(text: str) -> list[str]:
-    """Returns the lines of C++ text without indentation and without the comments that clang-tidy ignores."""
-    return [line for line in map(str.strip, STRING_OR_COMMENT.sub(r"\1", text).splitlines()) if line]
+    """Returns the lines of C++ text without indentation and without the comments that clang-tidy ignores.
+
+    The names of the included headers come first, without their folders, because moving a header changes no code.
+    """
+    lines = [line for line in map(str.strip, STRING_OR_COMMENT.sub(r"\1", text).splitlines()) if line]
+    headers = sorted(os.path.basename(line) for line in lines if OWN_HEADER.fullmatch(line))
+    return headers + [line for line in lines if not OWN_HEADER.fullmatch(line)]
 
 
 def changed_code(base: str, paths: list[str]) -> list[str]:
@@ -214,7 +220,8 @@ def check_with_gcc(base: str) -> bool:
     """Parses the changed sources with GCC and the flags of their units. A header stands for the source of its name."""
     listed = Path("build/compile_commands.json")
     entries = json.loads(listed.read_text()) if listed.exists() else []
-    changed = {re.sub(r"\.h$", ".cc", path) for path in output_of("git", "diff", "--name-only", base).splitlines()}
+    touched = output_of("git", "diff", "--name-only", "--diff-filter=d", base, "--", "*.cc", "*.h").splitlines()
+    changed = {re.sub(r"\.h$", ".cc", path) for path in changed_code(base, touched)}
     commands = []
     for entry in entries:
         words = shlex.split(entry["command"])

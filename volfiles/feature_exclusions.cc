@@ -9,7 +9,7 @@
 #include <map>
 
 #include "core/check.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"
 

@@ -8,7 +8,7 @@
 #include <cctype>
 #include <ranges>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "volfiles/lexer.h"
 #include "volfiles/option_lists.h"
 #include "volfiles/option_value.h"

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar {
 namespace {

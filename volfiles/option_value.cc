@@ -5,8 +5,8 @@
 #include <array>
 #include <string>
 
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 
 namespace ashlar {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "core/files.h"
-#include "core/units_text.h"
+#include "core/storage/files.h"
+#include "core/text/units_text.h"
 #include "volfiles/volfile.h"
 
 namespace ashlar {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/gfid.h"
-#include "core/xattr_form.h"
+#include "core/storage/xattr_form.h"
 
 namespace ashlar {
 

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "cli/shell/session.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::cli {
 namespace {

@@ -6,8 +6,8 @@
 #include "cli/render/fields.h"
 #include "cli/shell/session.h"
 #include "core/options.h"
-#include "core/units.h"
-#include "core/units_text.h"
+#include "core/text/units.h"
+#include "core/text/units_text.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::cli {

@@ -18,7 +18,7 @@
 #include "cli/render/snapshot.h"
 #include "cli/shell/session.h"
 #include "core/options.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

@@ -15,8 +15,8 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include "cli/render/fields.h"
 #include "cli/render/json.h"
 #include "cli/shell/session.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include "cli/render/render.h"
 #include "cli/render/show.h"
 #include "cli/shell/words.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

@@ -14,7 +14,7 @@
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

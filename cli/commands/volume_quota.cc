@@ -13,7 +13,7 @@
 #include "cli/render/quota.h"
 #include "cli/shell/session.h"
 #include "cli/shell/words.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::cli {
 

@@ -15,7 +15,7 @@
 
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::cli {
 namespace {

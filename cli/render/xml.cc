@@ -4,7 +4,7 @@
 
 #include "cli/render/document.h"
 #include "core/check.h"
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::cli {
 namespace {

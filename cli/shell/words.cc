@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::cli {
 namespace {

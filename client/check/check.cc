@@ -11,7 +11,7 @@
 #include "client/check/resolver.h"
 #include "client/check/stripe_pieces.h"
 #include "client/check/volume.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/handle_walk.h"
 
 namespace ashlar::fsck {

@@ -16,8 +16,8 @@
 #include "client/check/check.h"
 #include "client/journal/connection.h"
 #include "client/places.h"
-#include "core/name_text.h"
-#include "core/units.h"
+#include "core/text/name_text.h"
+#include "core/text/units.h"
 #include "protocol/check/progress_file.h"
 #include "protocol/json/bytes.h"
 

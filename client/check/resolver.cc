@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::fsck {
 

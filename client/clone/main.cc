@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "client/places.h"
-#include "core/files.h"
-#include "core/name_text.h"
 #include "core/result.h"
+#include "core/storage/files.h"
+#include "core/text/name_text.h"
 #include "protocol/json/bytes.h"
 
 namespace ashlar {

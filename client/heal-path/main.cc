@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "client/journal/connection.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/brick/path_heal.h"
 #include "protocol/fops/file_client.h"
 

@@ -21,9 +21,9 @@
 #include "client/journal/audit_trail.h"
 #include "client/journal/connection.h"
 #include "client/journal/volume_tree.h"
-#include "core/name_text.h"
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/name_text.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 #include "protocol/json/bytes.h"
 
 namespace ashlar::journal {

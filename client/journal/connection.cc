@@ -10,8 +10,8 @@
 
 #include "client/places.h"
 #include "client/volfile_follower.h"
-#include "core/real_lane.h"
-#include "core/units.h"
+#include "core/runtime/real_lane.h"
+#include "core/text/units.h"
 #include "volfiles/volfile.h"
 
 namespace ashlar::journal {

@@ -13,7 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::journal {
 namespace {

@@ -25,7 +25,7 @@
 #include "client/journal/session.h"
 #include "client/journal/volume_tree.h"
 #include "client/places.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 namespace ashlar::journal {
 namespace {

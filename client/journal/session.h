@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 #include "protocol/journal/reader.h"
 
 namespace ashlar::journal {

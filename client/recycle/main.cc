@@ -29,8 +29,8 @@
 #include "client/recycle/restore.h"
 #include "client/recycle/selection.h"
 #include "client/recycle/system.h"
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 #include "protocol/recycle.h"
 
 namespace ashlar::recycle {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/files.h"
 #include "core/gfid.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 
 namespace ashlar::recycle {
 

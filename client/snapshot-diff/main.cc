@@ -22,8 +22,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/name_text.h"
 #include "core/result.h"
+#include "core/text/name_text.h"
 #include "protocol/json/bytes.h"
 #include "protocol/recycle.h"
 

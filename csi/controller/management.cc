@@ -9,8 +9,8 @@
 #include <memory>
 #include <utility>
 
-#include "core/files.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 #include "csi/names.h"
 #include "protocol/cli_protocol.h"
 #include "protocol/provisioner/login.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::csi {
 namespace {

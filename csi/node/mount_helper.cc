@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "csi/volume.h"
 #include "protocol/mount/spawn.h"
 

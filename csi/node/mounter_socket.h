@@ -8,7 +8,7 @@
 #include <functional>
 #include <string>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "csi/node/state_directory.h"
 
 namespace ashlar::csi {

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "csi/status.h"
 
 namespace ashlar::csi {

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "csi/json_fields.h"
 #include "csi/names.h"
 #include "protocol/json/bytes.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/classes/classes.h"
 #include "glusterd/health/health.h"
 #include "glusterd/quota/quotas.h"

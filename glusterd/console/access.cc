@@ -12,8 +12,8 @@
 #include <cstddef>
 #include <memory>
 
-#include "core/text_parts.h"
-#include "core/units_text.h"
+#include "core/text/text_parts.h"
+#include "core/text/units_text.h"
 #include "glusterd/store/file_ops.h"
 #include "rpc/tls/tls.h"
 

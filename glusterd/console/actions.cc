@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/commands/services.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_retention.h"

@@ -8,9 +8,9 @@
 #include <optional>
 #include <utility>
 
-#include "core/files.h"
 #include "core/manual.h"
-#include "core/units_text.h"
+#include "core/storage/files.h"
+#include "core/text/units_text.h"
 #include "glusterd/console/actions.h"
 #include "glusterd/console/details.h"
 #include "glusterd/health/health.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/credentials/credentials.h"
 
 namespace ashlar::glusterd {

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/reporting.h"
 #include "glusterd/georep/supervisor.h"

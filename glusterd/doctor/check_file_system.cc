@@ -10,8 +10,8 @@
 #include <filesystem>
 #include <optional>
 
-#include "core/files.h"
-#include "core/mount_identity.h"
+#include "core/storage/files.h"
+#include "core/storage/mount_identity.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/state.h"

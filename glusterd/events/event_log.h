@@ -1,5 +1,5 @@
 // EventLog: the recent events of this node, such as a brick that went offline. A component of
-// glusterd that has no reference to it posts with post_event() (core/report.h).
+// glusterd that has no reference to it posts with post_event() (core/reports/report.h).
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/lane.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 
 namespace ashlar::glusterd {
 

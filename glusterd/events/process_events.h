@@ -1,7 +1,7 @@
 // Completes the events of clients, bricks and daemons, including those of earlier releases.
 #pragma once
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "glusterd/store/cluster.h"
 #include "volfiles/volfile_names.h"
 

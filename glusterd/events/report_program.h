@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "glusterd/events/event_log.h"
 #include "glusterd/events/outbox.h"
 #include "glusterd/events/trace_formats.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "volfiles/volume.h"
 
 namespace ashlar::glusterd {

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "core/log.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {

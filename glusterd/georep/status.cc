@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/georep/config.h"
 #include "glusterd/georep/receiver_calls.h"
 #include "glusterd/georep/supervisor.h"

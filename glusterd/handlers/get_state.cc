@@ -2,7 +2,7 @@
 #include <fmt/chrono.h>
 #include <time.h>
 
-#include "core/private_file.h"
+#include "core/storage/private_file.h"
 #include "glusterd/georep/status.h"
 #include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/peer.h"

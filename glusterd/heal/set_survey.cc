@@ -11,7 +11,7 @@
 #include <set>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/state/json_text.h"
 #include "protocol/keys.h"
 #include "volfiles/graph_builder.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
 
 namespace ashlar::glusterd {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/manual.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/health/health.h"
 #include "glusterd/report/problem_kinds.h"
 #include "protocol/cli_protocol.h"

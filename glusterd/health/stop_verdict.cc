@@ -11,7 +11,7 @@
 #include <set>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/health/thin_arbiter.h"
 #include "glusterd/health/volume_health.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/health/volume_health.h"
 #include "protocol/monitoring/heal_progress.h"
 

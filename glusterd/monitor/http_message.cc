@@ -8,7 +8,7 @@
 #include <boost/beast/http/string_body.hpp>
 #include <ctime>
 
-#include "core/units_text.h"
+#include "core/text/units_text.h"
 
 namespace ashlar::glusterd {
 namespace {

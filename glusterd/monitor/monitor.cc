@@ -11,7 +11,7 @@
 #include <ranges>
 
 #include "core/manual.h"
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/reporting.h"
 #include "glusterd/monitor/brick_space.h"

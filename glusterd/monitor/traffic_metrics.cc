@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
 #include "glusterd/monitor/node_metrics.h"
 
 namespace ashlar::glusterd {

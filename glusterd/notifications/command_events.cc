@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

@@ -12,7 +12,7 @@
 #include <mutex>
 
 #include "core/manual.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "glusterd/pool/inbound_connection.h"
 #include "glusterd/pool/pool.h"
 #include "glusterd/raft/codec.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/qos/qos.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"

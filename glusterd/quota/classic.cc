@@ -15,7 +15,7 @@
 #include <system_error>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/quota/survey.h"
 #include "glusterd/store/file_ops.h"
 #include "protocol/quota_charge.h"

@@ -11,8 +11,8 @@
 #include <span>
 #include <utility>
 
-#include "core/name_text.h"
 #include "core/options.h"
+#include "core/text/name_text.h"
 #include "glusterd/quota/classic.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 
 namespace ashlar::raft {
 

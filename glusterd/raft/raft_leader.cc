@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "glusterd/raft/raft.h"
 
 namespace ashlar::raft {

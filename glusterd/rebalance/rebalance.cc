@@ -7,7 +7,7 @@
 #include <mutex>
 #include <utility>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
 #include "glusterd/services/disk_watch.h"
 #include "glusterd/services/restarts.h"
 #include "protocol/monitoring/heal_progress.h"

@@ -8,7 +8,7 @@
 #include <chrono>
 #include <tuple>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/commands/services.h"
 #include "glusterd/salvage/salvage.h"
 #include "glusterd/state/json_text.h"

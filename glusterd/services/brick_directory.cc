@@ -21,9 +21,9 @@
 #include <memory>
 
 #include "core/log.h"
-#include "core/name_text.h"
-#include "core/single_user.h"
-#include "core/usable_space.h"
+#include "core/process/single_user.h"
+#include "core/storage/usable_space.h"
+#include "core/text/name_text.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/self_heal.h"
 #include "glusterd/store/file_ops.h"

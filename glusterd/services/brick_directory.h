@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "core/brick_xattrs.h"
 #include "core/gfid.h"
+#include "core/storage/brick_xattrs.h"
 #include "glusterd/state/command_error.h"
 #include "volfiles/volume.h"
 

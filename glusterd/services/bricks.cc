@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "core/options.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_encryption.h"
 #include "glusterd/services/disk_watch.h"

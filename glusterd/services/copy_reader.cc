@@ -19,8 +19,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/files.h"
 #include "core/log.h"
+#include "core/storage/files.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/services/disk_watch.h"

@@ -18,7 +18,7 @@
 #include <set>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/store/file_ops.h"
 #include "volfiles/volume_options.h"

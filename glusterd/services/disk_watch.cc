@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "core/files.h"
 #include "core/gfid.h"
-#include "core/mount_identity.h"
+#include "core/storage/files.h"
+#include "core/storage/mount_identity.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/record.h"
 

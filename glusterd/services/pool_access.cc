@@ -5,7 +5,7 @@
 #include <mutex>
 #include <set>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "rpc/tls/authority.h"
 #include "rpc/tls/tls.h"
 #include "volfiles/option_value.h"

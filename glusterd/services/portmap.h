@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 
 namespace ashlar::glusterd {
 

@@ -14,8 +14,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/files.h"
-#include "core/text_parts.h"
+#include "core/storage/files.h"
+#include "core/text/text_parts.h"
 #include "glusterd/store/file_ops.h"
 
 extern char** environ;

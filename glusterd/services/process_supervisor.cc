@@ -7,8 +7,8 @@
 #include <mutex>
 #include <utility>
 
-#include "core/exit_cause.h"
-#include "core/report.h"
+#include "core/process/exit_cause.h"
+#include "core/reports/report.h"
 
 namespace ashlar::glusterd {
 namespace {

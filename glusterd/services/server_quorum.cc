@@ -5,7 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterd/pool/longest_pause.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"

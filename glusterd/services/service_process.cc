@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "core/exit_cause.h"
-#include "core/log_settings.h"
-#include "core/report.h"
+#include "core/log/log_settings.h"
+#include "core/process/exit_cause.h"
+#include "core/reports/report.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::glusterd {
 

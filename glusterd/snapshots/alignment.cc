@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "glusterd/state/json_text.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "protocol/snapshot.h"

@@ -16,9 +16,9 @@
 #include <system_error>
 #include <vector>
 
-#include "core/brick_xattrs.h"
-#include "core/files.h"
-#include "core/xfs_xattrs.h"
+#include "core/storage/brick_xattrs.h"
+#include "core/storage/files.h"
+#include "core/storage/xfs_xattrs.h"
 #include "protocol/snapshot.h"
 
 namespace ashlar::capture {

@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/volume_options.h"
 

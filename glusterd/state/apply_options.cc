@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "volfiles/option_value.h"
 #include "volfiles/volume_options.h"

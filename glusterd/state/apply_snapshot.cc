@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/snapshot_bricks.h"
 #include "volfiles/option_value.h"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::glusterd {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -9,9 +9,9 @@
 #include <cerrno>
 #include <cstring>
 
-#include "core/files.h"
 #include "core/lane.h"
-#include "core/log_text.h"
+#include "core/log/log_text.h"
+#include "core/storage/files.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -9,10 +9,10 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
-#include "core/brick_xattrs.h"
 #include "core/iobuf.h"
 #include "core/lane.h"
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
+#include "core/storage/brick_xattrs.h"
 #include "protocol/monitoring/traffic_json.h"
 
 namespace ashlar {

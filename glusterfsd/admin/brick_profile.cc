@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/files.h"
 #include "core/io_profile.h"
+#include "core/storage/files.h"
 #include "glusterfsd/admin/brick_files.h"
 
 namespace ashlar {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/heal_info.h"
 #include "glusterfsd/admin/heal_split_brain.h"

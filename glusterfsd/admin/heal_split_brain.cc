@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "glusterfsd/admin/heal_index.h"
 #include "glusterfsd/admin/name_conflicts.h"
 #include "protocol/fops/file_client.h"

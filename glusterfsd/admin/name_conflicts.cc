@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <map>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterfsd/admin/heal_index.h"
 #include "protocol/fops/file_client.h"
 

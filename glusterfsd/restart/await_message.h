@@ -1,7 +1,7 @@
 // Waits on a lane for a message on a mount's control socket.
 #pragma once
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "protocol/mount/message.h"
 
 namespace ashlar {

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <array>
 
-#include "core/graph_walk.h"
+#include "core/graph/graph_walk.h"
 #include "glusterfsd/restart/await_message.h"
 
 namespace ashlar {

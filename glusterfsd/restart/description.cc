@@ -8,7 +8,7 @@
 #include <cstdlib>
 
 #include "core/check.h"
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "glusterfsd/command_line.h"
 #include "protocol/encoding/fields.h"
 #include "protocol/mount/state_directory.h"

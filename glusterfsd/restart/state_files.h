@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 
 namespace ashlar {
 

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/files.h"
 #include "core/gfid.h"
+#include "core/storage/files.h"
 
 namespace ashlar {
 

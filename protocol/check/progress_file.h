@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::fsck {
 

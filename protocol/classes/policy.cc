@@ -9,8 +9,8 @@
 #include <iterator>
 #include <set>
 
-#include "core/name_text.h"
-#include "core/units.h"
+#include "core/text/name_text.h"
+#include "core/text/units.h"
 #include "protocol/encoding/fields.h"
 #include "protocol/recycle.h"
 

@@ -11,7 +11,7 @@
 
 #include "core/fiber.h"
 #include "core/fops.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/keys.h"
 
 namespace ashlar::listing_keys {

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/keys.h"
 
 namespace ashlar::remaining_files {

@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::json_bytes {
 namespace {

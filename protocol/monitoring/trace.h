@@ -9,7 +9,7 @@
 
 namespace ashlar::trace {
 
-/// The name of the report of a finished span (core/report.h).
+/// The name of the report of a finished span (core/reports/report.h).
 inline constexpr char span_report[] = "span";
 
 /// The id of a sampled call has this bit, 47 bits for the trace, and 16 for the current span.

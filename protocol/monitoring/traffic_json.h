@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
 
 namespace ashlar {
 

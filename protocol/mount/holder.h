@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 
 namespace ashlar::mount_control {
 

@@ -7,8 +7,8 @@
 #include <charconv>
 #include <climits>
 
-#include "core/files.h"
-#include "core/text_parts.h"
+#include "core/storage/files.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::mount_control {
 namespace {

@@ -14,8 +14,8 @@
 
 #include "core/options.h"
 #include "core/result.h"
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 #include "protocol/keys.h"
 
 namespace ashlar::qos {

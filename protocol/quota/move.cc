@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/keys.h"
 
 namespace ashlar::quota {

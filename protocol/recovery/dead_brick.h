@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "core/files.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/files.h"
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
 

@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/brick_xattrs.h"
-#include "core/files.h"
+#include "core/storage/brick_xattrs.h"
+#include "core/storage/files.h"
 #include "protocol/keys.h"
 #include "protocol/recovery/survivals.h"
 #include "protocol/recovery/write_epochs.h"

@@ -9,9 +9,9 @@
 #include <string>
 #include <system_error>
 
-#include "core/files.h"
-#include "core/reached.h"
-#include "core/single_user.h"
+#include "core/process/single_user.h"
+#include "core/runtime/reached.h"
+#include "core/storage/files.h"
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
 

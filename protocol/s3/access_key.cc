@@ -9,7 +9,7 @@
 #include <optional>
 #include <set>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::s3 {
 namespace {

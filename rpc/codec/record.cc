@@ -7,7 +7,7 @@
 #include <cstring>
 #include <vector>
 
-#include "core/network_transfers.h"
+#include "core/runtime/network_transfers.h"
 #include "protocol/crc32c.h"
 #include "rpc/codec/onc.h"
 #include "rpc/codec/record_checksum.h"

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/real_lane.h"
 #include "core/result.h"
+#include "core/runtime/real_lane.h"
 
 namespace ashlar::rdma {
 

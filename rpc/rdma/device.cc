@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/io_slabs.h"
+#include "core/runtime/io_slabs.h"
 
 namespace ashlar::rdma {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "rpc/transport/transport.h"
 
 namespace ashlar::rdma {

@@ -14,7 +14,7 @@
 
 #include <utility>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "rpc/connection.h"
 
 namespace ashlar {

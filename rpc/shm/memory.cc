@@ -10,7 +10,7 @@
 #include <new>
 #include <numeric>
 
-#include "core/io_slabs.h"
+#include "core/runtime/io_slabs.h"
 #include "rpc/codec/onc.h"
 #include "rpc/codec/xdr.h"
 #include "rpc/transport/other_process.h"

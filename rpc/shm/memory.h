@@ -1,7 +1,7 @@
 // Shared payload buffers. Over a local link (rpc/shm/link.h) the client does not send large
 // payloads: the brick reads them from the client's memory, which saves two of three copies.
 //
-//   1  The client's buffers are in shared memory (core/io_slabs.h). It sends its pid and the
+//   1  The client's buffers are in shared memory (core/runtime/io_slabs.h). It sends its pid and the
 //      descriptors of that memory and of a ledger (msg::local_memory). The brick maps both.
 //   2  A message carries references to its buffers instead of the payload, and its record mark has
 //      the flag onc::lent_payload.
@@ -16,9 +16,9 @@
 #include <span>
 #include <vector>
 
-#include "core/files.h"
 #include "core/iobuf.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 #include "rpc/codec/messages.h"
 
 namespace ashlar {

@@ -19,8 +19,8 @@
 #include <memory>
 #include <span>
 
-#include "core/files.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 #include "rpc/codec/messages.h"
 #include "rpc/shm/memory.h"
 

@@ -10,7 +10,7 @@
 #include <optional>
 #include <sstream>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "rpc/tls/openssl.h"
 
 namespace ashlar {

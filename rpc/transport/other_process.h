@@ -1,8 +1,8 @@
 // Fetches descriptors from another process on this host.
 #pragma once
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 
 namespace ashlar {
 

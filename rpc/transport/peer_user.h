@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "rpc/transport/socket_address.h"
 
 namespace ashlar {

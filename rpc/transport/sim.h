@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 #include "rpc/transport/transport.h"
 
 namespace ashlar {

@@ -4,8 +4,8 @@
 #include <cerrno>
 #include <memory>
 
-#include "core/files.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 #include "rpc/shm/rings.h"
 #include "rpc/transport/transfer_io.h"
 #include "rpc/transport/transport.h"

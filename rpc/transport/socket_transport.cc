@@ -11,7 +11,7 @@
 #include <fstream>
 #include <vector>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "rpc/transport/own_names.h"
 #include "rpc/transport/peer_user.h"
 #include "rpc/transport/shared_port.h"

@@ -7,7 +7,7 @@
 #include <span>
 
 #include "core/result.h"
-#include "core/transfer.h"
+#include "core/runtime/transfer.h"
 
 namespace ashlar {
 

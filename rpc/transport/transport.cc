@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "rpc/rdma/module.h"
 #include "rpc/rdma/stream.h"
 #include "rpc/shm/memory.h"

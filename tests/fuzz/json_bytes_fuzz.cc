@@ -4,7 +4,7 @@
 #include <string>
 
 #include "core/check.h"
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/json/bytes.h"
 
 using namespace ashlar;

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <memory>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/rdma/stream.h"
 
 using namespace ashlar;

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/check.h"
-#include "core/units.h"
+#include "core/text/units.h"
 
 using namespace ashlar;
 

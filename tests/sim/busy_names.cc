@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/snapshot.h"
 #include "tests/sim/history.h"

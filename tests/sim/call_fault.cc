@@ -1,7 +1,7 @@
 // Halts a brick, or fills its disk, before a chosen system call.
 #include "tests/sim/call_fault.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::sim {
 

@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <optional>
 
-#include "core/files.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/files.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/recycle.h"
 #include "tests/sim/copies.h"

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <ranges>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/unknown_brick.h"
 #include "tests/sim/tap.h"
 

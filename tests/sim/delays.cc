@@ -6,7 +6,7 @@
 #include <chrono>
 #include <optional>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::sim {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "tests/sim/check.h"
 #include "tests/sim/history.h"

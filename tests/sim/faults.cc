@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/tap.h"
 
 namespace ashlar::sim {

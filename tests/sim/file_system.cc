@@ -7,9 +7,9 @@
 #include <filesystem>
 #include <utility>
 
-#include "core/brick_xattrs.h"
 #include "core/check.h"
 #include "core/lane.h"
+#include "core/storage/brick_xattrs.h"
 
 namespace ashlar::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/fiber.h"
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 #include "tests/sim/tree_image.h"
 
 namespace ashlar::sim {

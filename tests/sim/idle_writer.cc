@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "core/brick_xattrs.h"
+#include "core/storage/brick_xattrs.h"
 #include "tests/sim/copies.h"
 
 namespace ashlar::sim {

@@ -7,7 +7,7 @@
 #include <map>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/busy_names.h"
 #include "tests/sim/check.h"
 #include "tests/sim/copies.h"

@@ -5,7 +5,7 @@
 #include <tuple>
 
 #include "core/check.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "volfiles/volfile.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/request_hold.h"

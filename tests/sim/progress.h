@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar::sim {
 

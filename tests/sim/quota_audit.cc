@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/brick_xattrs.h"
+#include "core/storage/brick_xattrs.h"
 #include "protocol/quota.h"
 #include "protocol/quota_keys.h"
 

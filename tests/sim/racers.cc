@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 
 namespace ashlar::sim {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "core/log.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/check.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 
 namespace ashlar::sim {
 

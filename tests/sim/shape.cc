@@ -8,7 +8,7 @@
 #include <array>
 #include <ranges>
 
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 
 namespace ashlar::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <array>
 #include <string>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"
 

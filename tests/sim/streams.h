@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 
 namespace ashlar::sim {
 

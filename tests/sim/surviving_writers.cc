@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "core/graph_walk.h"
-#include "core/reached.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/history.h"
 #include "tests/sim/session.h"
 #include "xlators/cluster/common/sync_ledger.h"

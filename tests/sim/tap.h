@@ -3,7 +3,7 @@
 #include <functional>
 #include <string>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/fops/effects.h"

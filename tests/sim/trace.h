@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar::sim {
 
@@ -39,7 +39,7 @@ class Trace {
       problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
   }
   std::map<std::string, std::size_t> requests;  ///< To the bricks, by the kind of process.
-  /// How often each mark was reached; see core/reached.h.
+  /// How often each mark was reached; see core/runtime/reached.h.
   std::map<std::string, std::size_t, std::less<>> marks;
   const std::vector<std::string>& problems() const { return problems_; }
   std::string report() const {

@@ -9,9 +9,9 @@
 #include <filesystem>
 #include <vector>
 
-#include "core/brick_xattrs.h"
 #include "core/check.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/brick_xattrs.h"
 #include "tests/sim/brick_directory.h"
 
 namespace ashlar::sim {

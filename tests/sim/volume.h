@@ -6,7 +6,7 @@
 
 #include "client/arguments.h"
 #include "core/graph.h"
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 #include "protocol/classes/policy.h"
 #include "tests/sim/shape.h"
 #include "volfiles/volume.h"

@@ -1,5 +1,5 @@
 // What applications do in addition on volumes with delegations.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/worker.h"
 
 namespace ashlar::sim {

@@ -12,7 +12,7 @@
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "protocol/cli_protocol.h"
 
 namespace ashlar::cli {

@@ -9,7 +9,7 @@
 #include "cli/render/render.h"
 #include "cli/render/show.h"
 #include "cli/shell/session.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "protocol/brick/salvage_requests.h"
 
 namespace ashlar::cli {

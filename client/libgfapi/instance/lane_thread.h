@@ -9,7 +9,7 @@
 #include <thread>
 #include <type_traits>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 
 namespace ashlar::gfapi {
 

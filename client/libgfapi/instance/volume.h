@@ -14,7 +14,7 @@
 #include "client/libgfapi/request/setid_files.h"
 #include "client/volfile_follower.h"
 #include "core/graph.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/lock_records.h"
 #include "xlators/mount/front/sync_errors.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/call.h"
-#include "core/lease.h"
+#include "core/fops/lease.h"
 
 namespace ashlar::gfapi {
 

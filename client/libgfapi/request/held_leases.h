@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "core/lease.h"
+#include "core/fops/lease.h"
 #include "core/xlator.h"
 #include "protocol/fops/effects.h"
 

@@ -2,7 +2,7 @@
 // when another client changes a name.
 
 #include "client/libgfapi/request/request.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/fops/gone.h"
 
 namespace ashlar::gfapi {

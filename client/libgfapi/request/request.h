@@ -9,7 +9,7 @@
 #include "client/libgfapi/instance/open_file.h"
 #include "client/libgfapi/instance/volume.h"
 #include "client/libgfapi/request/caller.h"
-#include "core/lease.h"
+#include "core/fops/lease.h"
 #include "protocol/fops/gone.h"
 #include "xlators/mount/front/lost_writes.h"
 

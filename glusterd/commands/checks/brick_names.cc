@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "core/units_text.h"
+#include "core/text/units_text.h"
 #include "glusterd/state/json_text.h"
 
 namespace ashlar::glusterd {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "core/log_text.h"
+#include "core/log/log_text.h"
 #include "glusterd/state/apply.h"
 
 namespace ashlar::glusterd {

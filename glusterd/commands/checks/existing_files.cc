@@ -8,7 +8,7 @@
 #include <span>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/state/json_text.h"
 #include "volfiles/graph_builder.h"
 

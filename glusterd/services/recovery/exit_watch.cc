@@ -9,7 +9,7 @@
 #include <chrono>
 #include <utility>
 
-#include "core/mount_identity.h"
+#include "core/storage/mount_identity.h"
 
 namespace ashlar::glusterd {
 namespace {

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
-#include "core/brick_xattrs.h"
 #include "core/result.h"
+#include "core/storage/brick_xattrs.h"
 
 namespace ashlar::glusterd {
 

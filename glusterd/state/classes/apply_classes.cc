@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/classes/checks.h"
 #include "protocol/classes/policy.h"

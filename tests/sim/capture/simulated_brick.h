@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/check.h"
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 #include "protocol/snapshot.h"
 #include "tests/lib/places.h"
 #include "tests/sim/tree_image.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/transport/sim.h"
 #include "tests/sim/brick_directory.h"
 #include "tests/sim/file_system.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "core/graph.h"
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 
 namespace ashlar::sim {
 

@@ -3,7 +3,7 @@
 
 #include <fmt/ranges.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::sim {
 namespace {

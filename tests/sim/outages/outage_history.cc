@@ -2,7 +2,7 @@
 // recovered from the previous event. See docs/internals/simulator.md.
 #include <fmt/ranges.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/check.h"
 #include "tests/sim/history.h"
 #include "tests/sim/outages/rack.h"

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "core/random_stream.h"
+#include "core/runtime/random_stream.h"
 
 namespace ashlar::sim {
 

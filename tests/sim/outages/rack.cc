@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/copies.h"
 
 namespace ashlar::sim {

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/outages/inspection.h"
 
 namespace ashlar::sim {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "core/sync.h"
 #include "glusterd/pool/consensus.h"
 #include "glusterd/store/store.h"

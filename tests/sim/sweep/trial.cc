@@ -4,7 +4,7 @@
 #include <charconv>
 #include <ranges>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "tests/sim/call_fault.h"
 #include "tests/sim/check.h"
 #include "tests/sim/history.h"

@@ -1,5 +1,5 @@
 // Names that are not UTF-8, or that contain control characters.
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/json/bytes.h"
 #include "sample_kit.h"
 

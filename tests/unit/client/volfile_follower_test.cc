@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "tests/unit/client/fake_glusterd.h"
 
 namespace ashlar {

@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "client/implicit_xlators.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "tests/unit/client/fake_glusterd.h"
 
 namespace ashlar {

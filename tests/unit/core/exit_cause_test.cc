@@ -1,5 +1,5 @@
 // What a process records about its end. Each case runs in a child process.
-#include "core/exit_cause.h"
+#include "core/process/exit_cause.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -13,7 +13,7 @@
 #include <functional>
 #include <string>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 
 namespace ashlar {
 namespace {

@@ -5,8 +5,8 @@
 #include <stdexcept>
 #include <thread>
 
-#include "core/real_lane.h"
-#include "core/sim_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "core/sync.h"
 
 namespace ashlar {

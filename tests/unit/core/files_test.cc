@@ -1,5 +1,5 @@
 // Directory listings and state files.
-#include "core/files.h"
+#include "core/storage/files.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/io_slabs.h"
+#include "core/runtime/io_slabs.h"
 
 #include <gtest/gtest.h>
 

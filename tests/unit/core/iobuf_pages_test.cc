@@ -8,8 +8,8 @@
 #include <cerrno>
 #include <vector>
 
-#include "core/io_slabs.h"
 #include "core/iobuf.h"
+#include "core/runtime/io_slabs.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "core/sync.h"
 
 namespace ashlar {

@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <thread>
 
-#include "core/real_lane.h"
-#include "core/sim_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/runtime/sim_lane.h"
+#include "core/runtime/transfer.h"
 #include "core/sync.h"
-#include "core/transfer.h"
 
 namespace ashlar {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/private_file.h"
+#include "core/storage/private_file.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -1,5 +1,5 @@
 // Splitting text, and reading the numbers in it.
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <fstream>
 #include <string>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "core/sync.h"
 #include "fixtures.h"
 #include "glusterd/console/access.h"

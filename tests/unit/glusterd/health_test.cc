@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "fixtures.h"
 #include "glusterd/health/load.h"
 #include "glusterd/health/pool_report.h"

@@ -1,7 +1,7 @@
 // Questions from node to node over real sockets: what the one that asks may conclude.
 #include "glusterd/pool/links.h"
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "fixtures.h"
 
 namespace ashlar::glusterd {

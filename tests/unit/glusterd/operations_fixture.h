@@ -3,7 +3,7 @@
 
 #include <sys/xattr.h>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "fixtures.h"
 #include "glusterd/glusterd.h"
 #include "glusterd/health/health.h"

@@ -1,9 +1,9 @@
 // ProcessSupervisor in virtual time, with processes that exist only in a table.
 #include "glusterd/services/process_supervisor.h"
 
-#include "core/exit_cause.h"
-#include "core/report.h"
-#include "core/sim_lane.h"
+#include "core/process/exit_cause.h"
+#include "core/reports/report.h"
+#include "core/runtime/sim_lane.h"
 #include "fixtures.h"
 
 namespace ashlar::glusterd {

@@ -3,7 +3,7 @@
 
 #include <signal.h>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "fixtures.h"
 
 namespace ashlar::glusterd {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/places.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "protocol/recycle.h"
 #include "rpc/client.h"
 #include "tests/unit/xlators/xlator_test.h"

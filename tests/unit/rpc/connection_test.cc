@@ -9,8 +9,8 @@
 #include <numeric>
 #include <vector>
 
-#include "core/real_lane.h"
-#include "core/sim_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/client.h"
 #include "rpc/server.h"
 #include "rpc/transport/sim.h"

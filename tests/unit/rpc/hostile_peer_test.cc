@@ -4,7 +4,7 @@
 #include <deque>
 #include <functional>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/client.h"
 #include "rpc/server.h"
 #include "rpc/transport/sim.h"

@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "rpc/client.h"
 #include "rpc/server.h"
 #include "rpc/shm/link.h"

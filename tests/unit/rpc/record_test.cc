@@ -7,7 +7,7 @@
 #include <cstring>
 #include <string>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/codec/record_checksum.h"
 #include "rpc/codec/xdr.h"
 

@@ -2,7 +2,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#include "core/io_slabs.h"
+#include "core/runtime/io_slabs.h"
 #include "rpc/shm/memory.h"
 #include "tests/unit/rpc/local_server.h"
 

@@ -7,7 +7,7 @@
 #include <array>
 #include <csignal>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "core/sync.h"
 #include "rpc/transport/peer_user.h"
 

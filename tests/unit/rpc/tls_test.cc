@@ -11,8 +11,8 @@
 #include <thread>
 #include <utility>
 
-#include "core/files.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 #include "core/sync.h"
 #include "rpc/tls/key_update.h"
 #include "rpc/tls/openssl.h"

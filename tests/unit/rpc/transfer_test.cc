@@ -1,5 +1,5 @@
 // Large payloads, which are sent and received in the thread pool.
-#include "core/transfer.h"
+#include "core/runtime/transfer.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 #include <fstream>
 #include <latch>
 
-#include "core/real_lane.h"
-#include "core/real_lane_threads.h"
-#include "core/sim_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/runtime/real_lane_threads.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/codec/payload_checksum.h"
 #include "rpc/codec/record_checksum.h"
 #include "rpc/connection.h"

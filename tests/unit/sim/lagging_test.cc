@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "protocol/cluster/lag.h"
 #include "tests/unit/sim/sim_brick.h"
 

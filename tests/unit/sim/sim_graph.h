@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar {
 

@@ -7,7 +7,7 @@
 #include <functional>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "protocol/journal.h"
 #include "rpc/transport/sim.h"
 #include "tests/lib/places.h"

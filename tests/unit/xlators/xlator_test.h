@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar {
 

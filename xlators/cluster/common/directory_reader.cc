@@ -8,7 +8,7 @@
 
 #include "core/graph.h"
 #include "core/leaf_offset.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/recovery/requests.h"

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "core/invariant.h"
 #include "core/keys.h"
+#include "core/runtime/invariant.h"
 #include "xlators/cluster/common/answers.h"
 
 namespace ashlar::cluster {

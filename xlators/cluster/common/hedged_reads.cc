@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/keys.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "protocol/qos/peer.h"
 
 namespace ashlar::cluster {

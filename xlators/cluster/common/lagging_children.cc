@@ -5,8 +5,8 @@
 #include <memory>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lag.h"
 
 namespace ashlar::cluster {

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::cluster {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "core/graph_walk.h"
-#include "core/reached.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/sync_ledger.h"
 

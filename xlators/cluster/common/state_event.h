@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "core/xlator.h"
 
 namespace ashlar::cluster {

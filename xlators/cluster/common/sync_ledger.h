@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "core/xlator.h"
 #include "xlators/cluster/common/child_set.h"
 

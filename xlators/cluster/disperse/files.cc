@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/recovery/requests.h"

@@ -7,8 +7,8 @@
 #include <mutex>
 
 #include "core/check.h"
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/disperse/agreement.h"

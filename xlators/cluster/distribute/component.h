@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
 #include "xlators/cluster/distribute/errors.h"

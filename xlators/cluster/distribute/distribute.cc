@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "core/graph.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/replace_condition.h"
 

@@ -1,8 +1,8 @@
 // Decodes the changelog, and computes sources and sinks from it. Sends no fops.
 #include "xlators/cluster/replicate/changelog.h"
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::replicate {
 

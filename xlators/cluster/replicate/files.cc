@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/ipc_answers.h"
 #include "xlators/cluster/replicate/replicate.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "core/process.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/keys.h"
 #include "xlators/cluster/replicate/unverified.h"

@@ -1,7 +1,7 @@
 // Configures a replica set: the names of its changelog xattrs, its arbiter and its quorum.
 #include "xlators/cluster/replicate/group.h"
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/replicate/inode_state.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/graph.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lead.h"
 #include "xlators/cluster/replicate/new_bricks.h"
 

@@ -1,6 +1,6 @@
 // Merges the children's answers to a lookup into one, and heals the name if they differ.
 #include "core/manual.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/delegation.h"
 #include "xlators/cluster/common/gfid2path.h"
 #include "xlators/cluster/common/settled_name.h"

@@ -1,5 +1,5 @@
 // Serves reads from one good child, and fails over to another.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/lock/probed_locks.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"

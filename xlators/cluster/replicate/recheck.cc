@@ -1,7 +1,7 @@
 // Finds the blame that other clients have recorded on an object since its replicas were assessed.
 #include <memory>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {

@@ -1,7 +1,7 @@
 // fsync and fsyncdir. failed_sync.h explains why a brick that failed is never asked again.
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/replicate.h"
 

@@ -1,8 +1,8 @@
 // Decides which replicas on unverified bricks to distrust, and blames them.
 #include "xlators/cluster/replicate/unverified.h"
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/recovery/ranking.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/salvage_requests.h"
 #include "xlators/cluster/stripe/stripe.h"
 

@@ -2,7 +2,7 @@
 //
 // Place     anywhere in a graph, one child: above the translator that debug.delay-gen names.
 // Promise   a random percentage of the fops sleeps before it is passed on; no fop is changed.
-#include "core/fop_set.h"
+#include "core/fops/fop_set.h"
 #include "core/xlator.h"
 #include "protocol/local_file.h"
 

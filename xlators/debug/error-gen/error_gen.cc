@@ -3,7 +3,7 @@
 // Place     anywhere in a graph, one child: above the translator that debug.error-gen names.
 // Promise   of the fops in `enable`, `failure` percent fail without reaching the child: every n-th,
 //           or with random-failure each with that probability. The others pass untouched.
-#include "core/fop_set.h"
+#include "core/fops/fop_set.h"
 #include "core/xlator.h"
 #include "errors.h"
 #include "protocol/local_file.h"

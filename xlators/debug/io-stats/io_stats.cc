@@ -6,8 +6,8 @@
 // Cost      while count-fop-hits and latency-measurement are off: a slot for each open file, and on
 //           bricks an increment for each open, read, write and listing, which `volume top` reports.
 //           A brick also reads the clock twice for each request of a client, see TrafficMeter.
-#include "core/log_settings.h"
-#include "core/private_file.h"
+#include "core/log/log_settings.h"
+#include "core/storage/private_file.h"
 #include "core/xlator.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/local_file.h"

@@ -6,7 +6,7 @@
 #include <bit>
 #include <vector>
 
-#include "core/fop_set.h"
+#include "core/fops/fop_set.h"
 #include "core/io_profile.h"
 
 namespace ashlar {

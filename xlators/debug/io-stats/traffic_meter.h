@@ -8,8 +8,8 @@
 
 #include "core/call.h"
 #include "core/fops.h"
+#include "core/reports/traffic.h"
 #include "core/result.h"
-#include "core/traffic.h"
 
 namespace ashlar {
 

@@ -11,7 +11,7 @@
 #include <tuple>
 #include <utility>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "core/xlator.h"
 #include "protocol/monitoring/trace.h"
 

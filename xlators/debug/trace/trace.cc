@@ -6,8 +6,8 @@
 // Cost      one branch per fop while both are off or the fop is not traced.
 #include <deque>
 
-#include "core/fop_set.h"
-#include "core/log_unmuted.h"
+#include "core/fops/fop_set.h"
+#include "core/log/log_unmuted.h"
 #include "core/xlator.h"
 #include "describe_fop.h"
 #include "protocol/local_file.h"

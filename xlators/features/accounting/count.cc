@@ -6,7 +6,7 @@
 #include <mutex>
 #include <span>
 
-#include "core/brick_xattrs.h"
+#include "core/storage/brick_xattrs.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/features/accounting/tracker.h"

@@ -11,7 +11,7 @@
 #include <cerrno>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::quota {
 namespace {

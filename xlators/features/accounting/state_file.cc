@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::quota {
 namespace {

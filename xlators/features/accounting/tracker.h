@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "core/xlator.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/qos/pacer.h"

@@ -14,7 +14,7 @@
 #include <tuple>
 #include <utility>
 
-#include "core/private_file.h"
+#include "core/storage/private_file.h"
 #include "core/xlator.h"
 #include "protocol/bitrot.h"
 #include "protocol/disperse/write_ranges.h"

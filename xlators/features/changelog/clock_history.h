@@ -13,9 +13,9 @@
 #include <string>
 #include <utility>
 
-#include "core/brick_xattrs.h"
-#include "core/files.h"
 #include "core/log.h"
+#include "core/storage/brick_xattrs.h"
+#include "core/storage/files.h"
 #include "core/sync.h"
 #include "protocol/keys.h"
 

@@ -15,7 +15,7 @@
 #include <span>
 #include <string_view>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/crc32c.h"
 
 namespace ashlar::journal {

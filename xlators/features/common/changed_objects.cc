@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/brick/handle_walk.h"
 
 namespace ashlar {

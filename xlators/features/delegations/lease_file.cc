@@ -11,8 +11,8 @@
 #include <tuple>
 #include <utility>
 
-#include "core/files.h"
 #include "core/process.h"
+#include "core/storage/files.h"
 
 namespace ashlar::delegation {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 
 namespace ashlar::georep {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "index.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/gfid.h"
-#include "core/record_file.h"
 #include "core/result.h"
+#include "core/storage/record_file.h"
 #include "core/sync.h"
 
 namespace ashlar {

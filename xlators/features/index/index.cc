@@ -8,7 +8,7 @@
 #include <limits>
 #include <ranges>
 
-#include "core/brick_xattrs.h"
+#include "core/storage/brick_xattrs.h"
 #include "protocol/bitrot.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/fops/gone.h"

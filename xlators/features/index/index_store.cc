@@ -6,7 +6,7 @@
 
 #include <cstdio>
 
-#include "core/single_user.h"
+#include "core/process/single_user.h"
 #include "protocol/names/reserved_names.h"
 
 namespace ashlar {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "index.h"
 #include "protocol/fops/gone.h"
 

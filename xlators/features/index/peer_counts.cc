@@ -5,9 +5,9 @@
 #include <mutex>
 #include <sstream>
 
-#include "core/files.h"
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
+#include "core/storage/files.h"
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
 

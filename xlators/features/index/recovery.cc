@@ -7,8 +7,8 @@
 
 #include <mutex>
 
-#include "core/mount_identity.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/mount_identity.h"
 #include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/dead_brick.h"
 #include "protocol/recovery/requests.h"

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 #include "protocol/recovery/record.h"
 
 namespace ashlar {

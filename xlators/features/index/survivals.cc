@@ -1,5 +1,5 @@
 // Recovery's part in the counts of protocol/recovery/survivals.h.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "recovery.h"
 
 namespace ashlar {

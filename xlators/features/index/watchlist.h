@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar {
 

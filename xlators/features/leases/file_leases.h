@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "core/call.h"
+#include "core/fops/lease.h"
 #include "core/inode.h"
-#include "core/lease.h"
 #include "core/sync.h"
 
 namespace ashlar::leases {

@@ -10,8 +10,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "core/fops/lease.h"
 #include "core/keys.h"
-#include "core/lease.h"
 #include "core/xlator.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/local_file.h"

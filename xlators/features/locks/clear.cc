@@ -2,8 +2,8 @@
 #include <array>
 #include <utility>
 
-#include "core/text_parts.h"
-#include "core/units_text.h"
+#include "core/text/text_parts.h"
+#include "core/text/units_text.h"
 #include "protocol/keys.h"
 #include "xlators/features/locks/clear_command.h"
 #include "xlators/features/locks/locks.h"

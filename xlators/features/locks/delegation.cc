@@ -9,8 +9,8 @@
 #include <string>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "xlators/features/locks/locks.h"
 

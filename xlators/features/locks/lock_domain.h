@@ -5,7 +5,7 @@
 #include <list>
 #include <string>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "xlators/features/locks/byte_range.h"
 #include "xlators/features/locks/client_lock_counts.h"
 #include "xlators/features/locks/ticket.h"

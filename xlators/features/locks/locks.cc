@@ -1,7 +1,7 @@
 // features/locks: start, stop, options, and the cleanup after a client disconnects.
 #include "xlators/features/locks/locks.h"
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 
 namespace ashlar::locks {
 

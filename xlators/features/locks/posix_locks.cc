@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 
 namespace ashlar::locks {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "core/call.h"
 #include "core/fiber.h"
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "core/wire_errno.h"
 
 namespace ashlar::locks {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/compound/atomic_put.h"

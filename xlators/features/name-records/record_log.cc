@@ -12,7 +12,7 @@
 #include <span>
 
 #include "core/lane.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/crc32c.h"
 #include "protocol/encoding/fields.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "core/log.h"
-#include "core/record_file.h"
+#include "core/storage/record_file.h"
 #include "core/sync.h"
 
 namespace ashlar::name_votes {

@@ -5,8 +5,8 @@
 #include <mutex>
 #include <ranges>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/client_link.h"
 #include "protocol/brick/held_files.h"
 

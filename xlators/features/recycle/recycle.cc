@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "bin.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "core/xlator.h"
 #include "directories.h"
 #include "expiry.h"

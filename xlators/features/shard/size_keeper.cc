@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "protocol/lock_keys.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/store.h"

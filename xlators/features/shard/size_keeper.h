@@ -1,7 +1,7 @@
 // The size protocol of sharded files. See docs/internals/sharding.md.
 #pragma once
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "xlators/cluster/common/lock/on_all_children.h"
 #include "xlators/features/shard/file_state.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "xlators/features/shard/allocation.h"
 #include "xlators/features/shard/shard.h"
 

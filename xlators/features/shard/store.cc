@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
 #include "xlators/features/shard/allocation.h"

@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <ranges>
 
-#include "core/text_parts.h"
-#include "core/units.h"
+#include "core/text/text_parts.h"
+#include "core/text/units.h"
 
 namespace ashlar::trash {
 

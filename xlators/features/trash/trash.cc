@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
-#include "core/invariant.h"
-#include "core/reached.h"
-#include "core/text_parts.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
+#include "core/text/text_parts.h"
 #include "names.h"
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/encoding/big_endian.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/fops/file_client.h"
 #include "xlators/cluster/common/redundant_bricks.h"
 

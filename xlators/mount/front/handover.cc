@@ -7,7 +7,7 @@
 #include <limits>
 
 #include "core/check.h"
-#include "core/graph_walk.h"
+#include "core/graph/graph_walk.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
 #include "protocol/mount/failed_changes.h"

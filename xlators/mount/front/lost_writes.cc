@@ -6,7 +6,7 @@
 #include <mutex>
 #include <optional>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "core/sync.h"
 #include "protocol/caller_flags.h"
 #include "protocol/keys.h"

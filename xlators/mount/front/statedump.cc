@@ -6,8 +6,8 @@
 
 #include <fstream>
 
-#include "core/private_file.h"
-#include "core/real_lane_threads.h"
+#include "core/runtime/real_lane_threads.h"
+#include "core/storage/private_file.h"
 
 namespace ashlar::front {
 namespace {

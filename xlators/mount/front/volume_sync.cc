@@ -5,8 +5,8 @@
 #include <ranges>
 #include <vector>
 
-#include "core/graph_walk.h"
-#include "core/reached.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/reached.h"
 #include "core/sync.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/cluster/common/redundant_bricks.h"

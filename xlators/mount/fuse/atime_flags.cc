@@ -5,7 +5,7 @@
 #include <array>
 #include <string_view>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/mount/system_calls.h"
 
 namespace ashlar::fuse {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "protocol/names/gfid_sequence.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/sync_errors.h"

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "core/event.h"
-#include "core/files.h"
 #include "core/graph.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 #include "xlators/mount/fuse/mount_options.h"
 #include "xlators/mount/fuse/restart/inheritance.h"
 

@@ -3,7 +3,7 @@
 #include <span>
 
 #include "core/sync.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/request.h"

@@ -10,7 +10,7 @@
 #include <cstddef>
 #include <cstring>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::fuse {
 namespace {

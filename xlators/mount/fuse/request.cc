@@ -7,8 +7,8 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "core/network_transfers.h"
-#include "core/transfer.h"
+#include "core/runtime/network_transfers.h"
+#include "core/runtime/transfer.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/setid.h"

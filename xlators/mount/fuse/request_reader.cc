@@ -6,8 +6,8 @@
 
 #include <cerrno>
 
-#include "core/network_transfers.h"
-#include "core/transfer.h"
+#include "core/runtime/network_transfers.h"
+#include "core/runtime/transfer.h"
 
 namespace ashlar::fuse {
 namespace {

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <functional>
 
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "core/sync.h"
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/receive_buffers.h"

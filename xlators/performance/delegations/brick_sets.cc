@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "core/options.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::delegation {
 

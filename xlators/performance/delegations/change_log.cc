@@ -5,8 +5,8 @@
 #include <iterator>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/performance/delegations/leases.h"
 
 namespace ashlar::delegation {

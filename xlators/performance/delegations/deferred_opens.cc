@@ -7,7 +7,7 @@
 #include <mutex>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/fops/gone.h"

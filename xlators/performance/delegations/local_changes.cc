@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/slow_clock.h"
 #include "protocol/keys.h"
 #include "protocol/permissions.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "known_xattrs.h"
 #include "protocol/fops/slow_clock.h"
 

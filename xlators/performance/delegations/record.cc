@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "leases.h"
 #include "protocol/caller_flags.h"
 #include "protocol/compound/atomic_put.h"

@@ -3,7 +3,7 @@
 
 #include <variant>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::delegation {
 namespace {

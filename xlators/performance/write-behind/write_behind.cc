@@ -16,7 +16,7 @@
 #include <optional>
 #include <unordered_set>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "protocol/cluster/locations.h"
 #include "protocol/mount/unwritten.h"

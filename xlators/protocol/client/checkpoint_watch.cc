@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/checkpoints.h"
 #include "xlators/cluster/common/redundant_bricks.h"
 #include "xlators/protocol/client/client.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "core/graph_walk.h"
+#include "core/graph/graph_walk.h"
 #include "core/process.h"
 #include "protocol/brick/brick_id.h"
 #include "protocol/cluster/generation.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <memory>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/requests.h"
 #include "protocol/recovery/survivals.h"
 #include "xlators/protocol/client/client.h"

@@ -1,7 +1,7 @@
 // The one template that sends every fop, awaits its reply, and resends it if that is safe.
 #include <fcntl.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/all_groups.h"
 #include "protocol/cluster/attached_acquire.h"
 #include "protocol/cluster/clones.h"

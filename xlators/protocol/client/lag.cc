@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "core/graph_walk.h"
-#include "core/reached.h"
-#include "core/report.h"
+#include "core/graph/graph_walk.h"
+#include "core/reports/report.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/protocol/client/client.h"
 

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/file_read.h"
+#include "core/storage/file_read.h"
 #include "protocol/block_checksums.h"
 #include "protocol/local/file_revocation.h"
 

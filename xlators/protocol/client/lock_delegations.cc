@@ -6,8 +6,8 @@
 #include <limits>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/lock_keys.h"
 #include "xlators/protocol/client/client.h"

@@ -2,7 +2,7 @@
 // the brick's request log and from the names (docs/internals/reconnect.md).
 #pragma once
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/client/replay.h"

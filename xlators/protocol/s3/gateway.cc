@@ -7,8 +7,8 @@
 //           request.
 // Memory    256 MiB for bodies and 256 MiB for the names of large directories.
 // source    docs/internals/s3.md, docs/reference/s3.md
-#include "core/files.h"
-#include "core/units.h"
+#include "core/storage/files.h"
+#include "core/text/units.h"
 #include "core/xlator.h"
 #include "protocol/previous_release.h"
 #include "protocol/s3/status.h"

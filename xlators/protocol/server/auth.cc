@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/lane.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::server {
 namespace {

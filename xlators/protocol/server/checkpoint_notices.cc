@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/graph_walk.h"
-#include "core/reached.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "rpc/codec/messages.h"
 

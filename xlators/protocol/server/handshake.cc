@@ -4,8 +4,8 @@
 #include <climits>
 
 #include "core/process.h"
-#include "core/reached.h"
-#include "core/report.h"
+#include "core/reports/report.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/brick_id.h"
 #include "protocol/peer_level.h"
 #include "xlators/protocol/server/server.h"

@@ -4,7 +4,7 @@
 #include <fcntl.h>
 
 #include "core/call.h"
-#include "core/lease.h"
+#include "core/fops/lease.h"
 #include "core/xlator.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/compound_keys.h"

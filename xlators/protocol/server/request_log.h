@@ -7,8 +7,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/files.h"
 #include "core/fops.h"
+#include "core/storage/files.h"
 #include "protocol/recovery/request_log_keys.h"
 
 namespace ashlar::server {

@@ -1,6 +1,6 @@
 // Finds the clients that no longer answer, and disconnects those that would block others
 // (docs/internals/lagging-bricks.md).
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/protocol/server/server.h"
 
 namespace ashlar::server {

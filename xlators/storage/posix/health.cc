@@ -4,9 +4,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "core/exit_cause.h"
-#include "core/report.h"
-#include "core/units.h"
+#include "core/process/exit_cause.h"
+#include "core/reports/report.h"
+#include "core/text/units.h"
 #include "xlators/storage/posix/disk_progress.h"
 #include "xlators/storage/posix/posix.h"
 

@@ -5,7 +5,7 @@
 
 #include "core/graph.h"
 #include "core/process.h"
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/brick/own_damage.h"
 #include "protocol/recovery/clock_jump.h"

@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::posix {
 namespace {

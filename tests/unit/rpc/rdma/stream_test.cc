@@ -5,7 +5,7 @@
 
 #include <numeric>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/connection.h"
 #include "tests/unit/rpc/rdma/sim_card.h"
 

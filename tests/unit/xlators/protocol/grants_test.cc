@@ -5,7 +5,7 @@
 #include <fstream>
 #include <set>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/brick/ipc_requests.h"
 #include "protocol/compound_keys.h"
 #include "protocol/heal.h"

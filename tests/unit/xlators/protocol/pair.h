@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "rpc/transport/sim.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/protocol/client/client.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "core/keys.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/lock/brick_lock.h"

@@ -1,7 +1,7 @@
 // Compares the recently changed objects of a group after a brick stopped uncleanly.
 #include "xlators/cluster/common/heal/brick_verification.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_survey.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/requests.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/bitrot.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
 

@@ -3,7 +3,7 @@
 
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/reserved_names.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_survey.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"

@@ -1,7 +1,7 @@
 // Takes the inode locks, entry locks and leases of higher translators on all children.
 #include "xlators/cluster/common/lock/caller_locks.h"
 
-#include "core/lease.h"
+#include "core/fops/lease.h"
 
 namespace ashlar::cluster {
 namespace {

@@ -11,8 +11,8 @@
 #include <optional>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "core/sync.h"
 #include "xlators/cluster/common/lock/brick_lock.h"
 #include "xlators/cluster/common/lock/known_names.h"

@@ -5,8 +5,8 @@
 #include <span>
 
 #include "core/graph.h"
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/common/lock/set_locks.h"
 

@@ -5,8 +5,8 @@
 #include <chrono>
 #include <tuple>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/lock_keys.h"
 
 namespace ashlar::cluster {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "protocol/previous_release.h"
 #include "xlators/cluster/common/failed_change.h"

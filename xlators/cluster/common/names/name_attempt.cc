@@ -1,8 +1,8 @@
 // The owner of a change votes first, and needs no vote if all bricks have carried the change out.
 #include "xlators/cluster/common/names/name_attempt.h"
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::cluster {
 

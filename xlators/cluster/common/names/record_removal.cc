@@ -7,7 +7,7 @@
 #include <mutex>
 #include <span>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/names/name_agreement.h"
 
 namespace ashlar::cluster {

@@ -5,7 +5,7 @@
 #include <mutex>
 #include <span>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/listing.h"

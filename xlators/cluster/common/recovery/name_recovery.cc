@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <span>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/listing.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 

@@ -2,7 +2,7 @@
 #include <fcntl.h>
 
 #include "core/check.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lost_writes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"

@@ -2,7 +2,7 @@
 // heal.
 #include "xlators/cluster/disperse/heal/healer.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/agreement.h"

@@ -1,7 +1,7 @@
 // Heals one name of a directory: gathers its state, and carries out the decision.
 #include <set>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/reserved_names.h"

@@ -2,7 +2,7 @@
 // place.
 #include <fcntl.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/heal/healer.h"

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/disperse/heal/name_decision.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 

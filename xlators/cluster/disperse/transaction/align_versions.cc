@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"

@@ -4,8 +4,8 @@
 #include <functional>
 #include <mutex>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/compound_keys.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/change_outcome.h"

@@ -1,7 +1,7 @@
 // Acquires disperse's eager locks, and decides how long they are kept.
 #include "xlators/cluster/disperse/transaction/lock_policy.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/disperse/directory_state.h"
 
 namespace ashlar::disperse {

@@ -5,8 +5,8 @@
 #include <set>
 #include <tuple>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {

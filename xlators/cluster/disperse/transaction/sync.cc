@@ -3,7 +3,7 @@
 
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/compound_keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"

@@ -14,7 +14,7 @@
 #include <array>
 #include <functional>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/distribute/directory/directories.h"

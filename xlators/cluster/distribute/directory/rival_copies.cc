@@ -13,7 +13,7 @@
 #include <algorithm>
 #include <array>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"

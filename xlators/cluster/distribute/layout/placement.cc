@@ -7,7 +7,7 @@
 #include <array>
 #include <climits>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "protocol/cluster/shard_directory.h"
 #include "protocol/recycle.h"
 

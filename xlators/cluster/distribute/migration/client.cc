@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/migration.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/distribute/durability.h"

@@ -2,8 +2,8 @@
 // only under the copy lock, and is never sent again once the file may have its effect.
 #pragma once
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/distribute/migration/client_fops.h"
 

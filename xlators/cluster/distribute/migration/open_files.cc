@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/distribute/migration/steps.h"
 
 namespace ashlar::distribute {

@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/whole_read.h"
 #include "xlators/cluster/distribute/durability.h"

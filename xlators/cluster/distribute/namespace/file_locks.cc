@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/distribute/namespace/linkto_repair.h"
 #include "xlators/cluster/distribute/namespace/remove.h"
 #include "xlators/cluster/distribute/retry_limits.h"

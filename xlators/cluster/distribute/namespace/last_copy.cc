@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <tuple>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/check/messages.h"
 #include "xlators/cluster/distribute/durability.h"
 #include "xlators/cluster/distribute/migration/steps.h"

@@ -3,7 +3,7 @@
 // If the new name hashes to the subvolume with the data, the brick creates the link alone.
 // Otherwise the client takes the namespace lock, creates and syncs the linkto file, and then makes
 // the link. A client that dies in between leaves a stale linkto file.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"
 #include "xlators/cluster/distribute/directory/view.h"

@@ -12,8 +12,8 @@
 
 #include <algorithm>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/check/messages.h"
 #include "protocol/lock_keys.h"
 #include "xlators/cluster/common/as_owner.h"

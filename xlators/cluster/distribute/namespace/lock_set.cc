@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 
 namespace ashlar::distribute {

@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/group_keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"

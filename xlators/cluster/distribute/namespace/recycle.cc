@@ -9,7 +9,7 @@
 // Any other file is renamed under the locks of an unlink.
 #include "xlators/cluster/distribute/namespace/recycle.h"
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "protocol/lock_keys.h"
 #include "protocol/recycle.h"
 #include "xlators/cluster/distribute/components.h"

@@ -16,7 +16,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/file_client.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/directories.h"

@@ -26,7 +26,7 @@
 #include <algorithm>
 #include <array>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/cluster/distribute/directory/heal.h"

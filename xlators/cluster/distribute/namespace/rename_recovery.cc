@@ -18,7 +18,7 @@
 #include <array>
 #include <ranges>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/distribute/directory/directories.h"

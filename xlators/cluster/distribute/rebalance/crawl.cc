@@ -7,7 +7,7 @@
 #include <functional>
 #include <iterator>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/shard_directory.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/distribute/namespace/lock_set.h"
 #include "xlators/cluster/distribute/rebalance/crawled_directory.h"
 #include "xlators/cluster/distribute/retry_limits.h"

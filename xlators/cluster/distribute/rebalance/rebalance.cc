@@ -11,9 +11,9 @@
 
 #include <algorithm>
 
-#include "core/name_text.h"
-#include "core/reached.h"
-#include "core/text_parts.h"
+#include "core/runtime/reached.h"
+#include "core/text/name_text.h"
+#include "core/text/text_parts.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/distribute/directory/directories.h"
 #include "xlators/cluster/distribute/directory/heal.h"

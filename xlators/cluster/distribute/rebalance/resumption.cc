@@ -8,8 +8,8 @@
 #include <mutex>
 #include <sstream>
 
-#include "core/files.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/files.h"
 #include "xlators/cluster/distribute/rebalance/rebalance.h"
 #include "xlators/cluster/distribute/retry_limits.h"
 

@@ -1,6 +1,6 @@
 // The heals that a client runs itself: in the background if the options ask for it, and before a
 // fop that needs one.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/heal/deleted_copy.h"
 #include "xlators/cluster/replicate/replicate.h"

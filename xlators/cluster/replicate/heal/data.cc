@@ -2,8 +2,8 @@
 #include <fcntl.h>
 
 #include "core/check.h"
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/failed_sync.h"

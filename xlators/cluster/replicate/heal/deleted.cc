@@ -1,5 +1,5 @@
 // Creates the replicas that a deleted open file lacks. See docs/internals/deleted-files.md.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/deleted_copy.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/heal/name/repair.h"
 

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/replicate/failed_sync.h"

@@ -1,5 +1,5 @@
 // Heals the owner, mode and xattrs of an object.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/failed_sync.h"

@@ -1,7 +1,7 @@
 // Heals the paths to an object that the caller knows only by its gfid.
 #include <dirent.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/heal/healer.h"

@@ -1,7 +1,7 @@
 // Makes the state of a name final by blaming the bricks that do not confirm it (settled_name.h).
 #include <cstddef>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/settled_name.h"
 #include "xlators/cluster/replicate/heal/healer.h"

@@ -2,7 +2,7 @@
 // different objects, and those that keep a renamed file from losing both of its names.
 #include "xlators/cluster/replicate/non-atomic/interrupted_change.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/replicate/faults.h"

@@ -1,5 +1,5 @@
 // The rules that trust other children than the directory's sources, or wait for absent children.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/replicate/non-atomic/interrupted_change.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/monitoring/heal_progress.h"
 #include "protocol/names/name_votes.h"

@@ -10,7 +10,7 @@
 #include <utility>
 #include <variant>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/thin_arbiter_link.h"
 #include "xlators/cluster/replicate/new_bricks.h"
 

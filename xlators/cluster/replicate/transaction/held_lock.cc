@@ -3,8 +3,8 @@
 
 #include <mutex>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/compound_keys.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/replicate/failed_sync.h"

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/caller_flags.h"
 #include "xlators/cluster/replicate/keys.h"
 

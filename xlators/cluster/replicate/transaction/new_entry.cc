@@ -1,7 +1,7 @@
 // What a transaction records about the object of a name, so that heal can restore it.
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "xlators/cluster/replicate/keys.h"
 

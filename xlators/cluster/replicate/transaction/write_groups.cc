@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/failed_change.h"
 #include "xlators/cluster/common/shared_request.h"

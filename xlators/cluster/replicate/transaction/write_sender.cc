@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 
 namespace ashlar::replicate {

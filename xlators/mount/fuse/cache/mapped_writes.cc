@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "core/graph_walk.h"
-#include "core/invariant.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/invariant.h"
 #include "protocol/cluster/lock_delegation.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/fuse/bridge.h"

@@ -4,8 +4,8 @@
 #include <functional>
 #include <memory>
 
-#include "core/files.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
+#include "core/storage/files.h"
 
 namespace ashlar::fuse {
 

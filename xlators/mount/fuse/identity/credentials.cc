@@ -11,8 +11,8 @@
 #include <charconv>
 #include <string>
 
-#include "core/files.h"
 #include "core/lane.h"
+#include "core/storage/files.h"
 
 namespace ashlar::fuse {
 namespace {

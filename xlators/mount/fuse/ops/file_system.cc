@@ -5,7 +5,7 @@
 
 #include <cstring>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/front/volume_sync.h"
 #include "xlators/mount/fuse/request.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 #include "xlators/mount/fuse/bridge.h"
 
 namespace ashlar::fuse {

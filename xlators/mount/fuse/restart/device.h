@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "xlators/mount/fuse/restart/inheritance.h"
 
 namespace ashlar::fuse {

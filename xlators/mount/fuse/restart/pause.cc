@@ -4,7 +4,7 @@
 
 #include <fcntl.h>
 
-#include "core/graph_walk.h"
+#include "core/graph/graph_walk.h"
 #include "protocol/caller_flags.h"
 #include "protocol/lock_keys.h"
 #include "xlators/mount/front/handover.h"

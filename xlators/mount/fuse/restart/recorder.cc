@@ -3,7 +3,7 @@
 
 #include <cstring>
 
-#include "core/graph_walk.h"
+#include "core/graph/graph_walk.h"
 #include "protocol/mount/unwritten.h"
 #include "xlators/mount/front/handover.h"
 #include "xlators/mount/front/lost_writes.h"

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "core/files.h"
 #include "core/gfid.h"
+#include "core/storage/files.h"
 
 namespace ashlar::fuse {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/listing/history_walk.h"

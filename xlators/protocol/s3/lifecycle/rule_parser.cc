@@ -6,7 +6,7 @@
 #include <limits>
 #include <set>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "xlators/protocol/s3/digest/digest.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/lifecycle/rules.h"

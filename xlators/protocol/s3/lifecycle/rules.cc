@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "xlators/protocol/s3/text/dates.h"
 
 namespace ashlar::s3 {

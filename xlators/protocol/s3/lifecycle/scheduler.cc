@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/lifecycle/pass.h"

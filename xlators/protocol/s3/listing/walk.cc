@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "core/name_text.h"
-#include "core/units.h"
+#include "core/text/name_text.h"
+#include "core/text/units.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/store/clocks.h"

@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"

@@ -1,7 +1,7 @@
 // The table of operations, and the checks that all requests pass.
 #include "xlators/protocol/s3/operations/dispatch.h"
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/history.h"
 #include "xlators/protocol/s3/operations/operations.h"

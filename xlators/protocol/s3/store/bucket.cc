@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/conditions.h"

@@ -1,7 +1,7 @@
 // The steps from a temporary file to a durable object (docs/internals/s3.md).
 #include "xlators/protocol/s3/store/new_object.h"
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "protocol/names/replace_condition.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/replaced_rights.h"

@@ -9,7 +9,7 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "core/units.h"
+#include "core/text/units.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/protocol/s3/errors.h"

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "core/name_text.h"
-#include "core/text_parts.h"
-#include "core/units_text.h"
+#include "core/text/name_text.h"
+#include "core/text/text_parts.h"
+#include "core/text/units_text.h"
 
 namespace ashlar::s3 {
 namespace {

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "core/lane.h"
-#include "core/units_text.h"
+#include "core/text/units_text.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/encoding.h"
 

@@ -3,7 +3,7 @@
 
 #include <fmt/core.h>
 
-#include "core/name_text.h"
+#include "core/text/name_text.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
 namespace ashlar::s3 {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/names/name_votes.h"
 #include "xlators/protocol/server/lead/lead.h"
 

@@ -6,8 +6,8 @@
 #include <mutex>
 #include <utility>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::server {
 namespace {

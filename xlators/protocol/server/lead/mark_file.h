@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/cluster/lead.h"
 #include "xlators/protocol/server/lead/standing.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "core/keys.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lag.h"
 #include "protocol/fops/gone.h"
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 
 namespace ashlar::server {
 

@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/streams/relay.h"
 #include "rpc/tls/secure_access.h"

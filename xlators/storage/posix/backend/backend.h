@@ -13,12 +13,12 @@
 #include <string_view>
 #include <vector>
 
-#include "core/brick_xattrs.h"
-#include "core/files.h"
 #include "core/gfid.h"
 #include "core/iatt.h"
 #include "core/log.h"
 #include "core/result.h"
+#include "core/storage/brick_xattrs.h"
+#include "core/storage/files.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/storage/posix/backend/btrfs_commits.h"

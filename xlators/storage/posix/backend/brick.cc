@@ -6,7 +6,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "core/single_user.h"
+#include "core/process/single_user.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/quota_keys.h"

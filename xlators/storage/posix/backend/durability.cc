@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "core/files.h"
-#include "core/mount_identity.h"
+#include "core/storage/files.h"
+#include "core/storage/mount_identity.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/backend/name_changes.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/usable_space.h"
+#include "core/storage/usable_space.h"
 
 namespace ashlar::posix {
 namespace {

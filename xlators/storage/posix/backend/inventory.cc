@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/cluster/migration.h"
 #include "xlators/storage/posix/backend/back_refs.h"

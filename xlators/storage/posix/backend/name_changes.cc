@@ -11,9 +11,9 @@
 #include <span>
 #include <vector>
 
-#include "core/invariant.h"
-#include "core/reached.h"
-#include "core/single_user.h"
+#include "core/process/single_user.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/backend/back_refs.h"
 

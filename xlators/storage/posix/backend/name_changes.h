@@ -7,7 +7,7 @@
 #include <mutex>
 #include <string_view>
 
-#include "core/record_file.h"
+#include "core/storage/record_file.h"
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {

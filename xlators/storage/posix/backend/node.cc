@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <atomic>
 
-#include "core/file_read.h"
-#include "core/single_user.h"
+#include "core/process/single_user.h"
+#include "core/storage/file_read.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/backend/xfs_xattr_names.h"
 #include "xlators/storage/posix/metadata/xattr_room.h"

@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "core/name_text.h"
-#include "core/single_user.h"
+#include "core/process/single_user.h"
+#include "core/text/name_text.h"
 #include "protocol/brick/security_xattrs.h"
 
 namespace ashlar::posix {

@@ -1,4 +1,4 @@
-// Opens what core/xfs_xattrs.h needs to list the xattrs of a node.
+// Opens what core/storage/xfs_xattrs.h needs to list the xattrs of a node.
 #include "xlators/storage/posix/backend/xfs_xattr_names.h"
 
 #include <fcntl.h>
@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "core/xfs_xattrs.h"
+#include "core/storage/xfs_xattrs.h"
 
 namespace ashlar::posix {
 namespace {

@@ -9,7 +9,7 @@
 #include <functional>
 #include <sstream>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 
 namespace ashlar::posix {
 namespace {

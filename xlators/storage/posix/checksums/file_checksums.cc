@@ -12,7 +12,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
 
 namespace ashlar::posix {
 namespace {

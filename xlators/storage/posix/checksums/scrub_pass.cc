@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/file_read.h"
+#include "core/storage/file_read.h"
 #include "xlators/storage/posix/checksums/file_checksums.h"
 
 namespace ashlar::posix {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "core/dict.h"
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "core/sync.h"
 #include "protocol/qos/pacer.h"
 #include "xlators/storage/posix/checksums/scrub_pass.h"

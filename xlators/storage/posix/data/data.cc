@@ -12,8 +12,8 @@
 #include <cstring>
 #include <memory>
 
-#include "core/file_read.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
+#include "core/storage/file_read.h"
 #include "protocol/cluster/migration.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/heal.h"

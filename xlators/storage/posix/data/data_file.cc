@@ -11,7 +11,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/file_read.h"
+#include "core/storage/file_read.h"
 #include "xlators/storage/posix/checksums/file_checksums.h"
 
 namespace ashlar::posix {

@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <mutex>
 
-#include "core/invariant.h"
 #include "core/lane.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "core/sync.h"
 #include "xlators/storage/posix/backend/backend.h"
 

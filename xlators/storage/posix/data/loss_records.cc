@@ -4,7 +4,7 @@
 
 #include <sstream>
 
-#include "core/files.h"
+#include "core/storage/files.h"
 #include "protocol/brick/own_damage.h"
 #include "xlators/storage/posix/posix.h"
 

@@ -1,7 +1,7 @@
 // Refuses the requests that must not meet a migration (docs/internals/migration.md).
 #pragma once
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/migration.h"
 #include "xlators/storage/posix/posix.h"
 

@@ -2,7 +2,7 @@
 // when the file migrates away and back. See docs/internals/migration.md.
 #include <fcntl.h>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {

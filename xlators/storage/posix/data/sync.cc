@@ -1,6 +1,6 @@
 // fsync and fsyncdir, and the requests about failed write-backs
 // (docs/internals/write-back-errors.md).
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "protocol/local/file_revocation.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "core/lane.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "protocol/local/file_revocation.h"
 #include "xlators/storage/posix/data/data_file.h"

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "core/file_read.h"
+#include "core/storage/file_read.h"
 #include "protocol/compound/atomic_put.h"
 #include "xlators/storage/posix/backend/user_form.h"
 #include "xlators/storage/posix/checksums/checksums.h"

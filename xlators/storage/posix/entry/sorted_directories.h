@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/files.h"
 #include "core/fops.h"
+#include "core/storage/files.h"
 #include "core/sync.h"
 
 namespace ashlar::posix {

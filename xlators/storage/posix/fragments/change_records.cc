@@ -9,8 +9,8 @@
 
 #include <cstring>
 
-#include "core/file_read.h"
-#include "core/invariant.h"
+#include "core/runtime/invariant.h"
+#include "core/storage/file_read.h"
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {

@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <array>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/last_change.h"
 #include "xlators/storage/posix/fragments/tail_checksum.h"

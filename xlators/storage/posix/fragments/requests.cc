@@ -6,7 +6,7 @@
 #include <mutex>
 #include <sstream>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/disperse/write_state.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/fops/gone.h"

@@ -10,8 +10,8 @@
 #include <span>
 #include <vector>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/data/data_file.h"
 #include "xlators/storage/posix/fragments/fragment_sync.h"

@@ -9,9 +9,9 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/files.h"
 #include "core/gfid.h"
 #include "core/result.h"
+#include "core/storage/files.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/sync_mark.h"
 #include "xlators/storage/posix/fragments/undo_slots.h"

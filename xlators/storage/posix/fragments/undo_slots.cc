@@ -9,8 +9,8 @@
 #include <cstring>
 #include <optional>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/encoding/big_endian.h"
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/fragments/whole_io.h"

@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <span>
 
-#include "core/file_read.h"
-#include "core/files.h"
 #include "core/result.h"
+#include "core/storage/file_read.h"
+#include "core/storage/files.h"
 
 namespace ashlar::posix {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "core/acl.h"
-#include "core/text_parts.h"
+#include "core/text/text_parts.h"
 
 namespace ashlar::posix {
 namespace {

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <set>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/posix.h"

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <span>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/brick/handle_walk.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/storage/posix/posix.h"

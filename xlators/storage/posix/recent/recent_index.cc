@@ -11,10 +11,10 @@
 #include <cstdio>
 #include <mutex>
 
-#include "core/invariant.h"
 #include "core/lane.h"
-#include "core/reached.h"
-#include "core/single_user.h"
+#include "core/process/single_user.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/recent/regions.h"
 

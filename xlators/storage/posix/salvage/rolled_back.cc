@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/keys.h"
 #include "xlators/storage/posix/backend/file_copy.h"
 #include "xlators/storage/posix/metadata/xattrs.h"

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/invariant.h"
-#include "core/reached.h"
+#include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
 #include "xlators/storage/posix/backend/handle_check.h"
 #include "xlators/storage/posix/options.h"
 

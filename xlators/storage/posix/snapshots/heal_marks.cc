@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <system_error>
 
-#include "core/single_user.h"
+#include "core/process/single_user.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/snapshot.h"
 #include "xlators/storage/posix/metadata/xattrop.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"
 #include "xlators/cluster/common/heal/backlog.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/report.h"
+#include "core/reports/report.h"
 #include "protocol/keys.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/common/sim_heal.h"

@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "core/io_profile.h"
-#include "core/traffic.h"
+#include "core/reports/traffic.h"
 #include "tests/unit/xlators/grouped_write.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/io-stats/tally.h"

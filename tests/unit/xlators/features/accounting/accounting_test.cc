@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "protocol/compound/atomic_put.h"
 #include "protocol/quota.h"
 #include "protocol/quota/move.h"

@@ -14,7 +14,7 @@
 #include <memory>
 #include <string>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "protocol/journal/codec.h"
 #include "protocol/journal/reader.h"
 #include "tests/unit/xlators/grouped_write.h"

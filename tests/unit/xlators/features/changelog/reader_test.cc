@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "core/graph.h"
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar::journal {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 
 namespace ashlar::delegation {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "core/mount_identity.h"
+#include "core/storage/mount_identity.h"
 #include "protocol/recovery/clock_jump.h"
 #include "protocol/recovery/requests.h"
 #include "tests/unit/xlators/features/index/index_test.h"

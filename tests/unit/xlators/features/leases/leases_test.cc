@@ -1,6 +1,6 @@
 #include <fcntl.h>
 
-#include "core/lease.h"
+#include "core/fops/lease.h"
 #include "protocol/local_file.h"
 #include "tests/unit/xlators/xlator_test.h"
 

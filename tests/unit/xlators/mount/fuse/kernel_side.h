@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "core/check.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 
 namespace ashlar {
 

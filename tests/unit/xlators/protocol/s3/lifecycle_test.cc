@@ -1,7 +1,7 @@
 // The parser of lifecycle rules, and the times at which they remove something.
 #include <gtest/gtest.h>
 
-#include "core/units.h"
+#include "core/text/units.h"
 #include "tests/unit/xlators/protocol/s3/text_source.h"
 #include "xlators/protocol/s3/lifecycle/rules.h"
 

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/file_read.h"
+#include "core/storage/file_read.h"
 #include "protocol/bitrot.h"
 #include "protocol/brick/held_files.h"
 #include "protocol/cluster/lost_writes.h"

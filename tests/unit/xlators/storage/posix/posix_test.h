@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "core/graph.h"
-#include "core/real_lane.h"
+#include "core/runtime/real_lane.h"
 #include "tests/unit/xlators/temporary_brick.h"
 #include "xlators/storage/posix/backend/backend.h"
 

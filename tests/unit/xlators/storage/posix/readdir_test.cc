@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {

@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/check/messages.h"

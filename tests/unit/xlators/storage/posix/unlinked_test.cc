@@ -1,7 +1,7 @@
 // Files that were unlinked while open: what finds them, and how heal gives them a name again.
 #include <fstream>
 
-#include "core/sim_lane.h"
+#include "core/runtime/sim_lane.h"
 #include "protocol/brick/deleted_files.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/lead.h"
 #include "protocol/encoding/big_endian.h"
 #include "protocol/encoding/layout_commit.h"

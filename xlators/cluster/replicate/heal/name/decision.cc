@@ -1,7 +1,7 @@
 // The rules that decide a name. docs/internals/self-heal.md lists them under the same numbers.
 #include "xlators/cluster/replicate/heal/name/decision.h"
 
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 
 namespace ashlar::replicate {
 

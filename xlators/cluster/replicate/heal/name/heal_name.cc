@@ -1,5 +1,5 @@
 // Heals one name of a directory: locks it, gathers its state, and carries out the decision.
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/heal/name/contested_removal.h"

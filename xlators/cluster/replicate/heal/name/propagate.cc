@@ -1,6 +1,6 @@
 // Creates, replaces and removes a name on the children where it is wrong.
 #include "core/check.h"
-#include "core/reached.h"
+#include "core/runtime/reached.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/name/repair.h"

@@ -1,7 +1,7 @@
 // Heals a name under which a child has an object without a gfid.
 #include "core/graph.h"
-#include "core/graph_walk.h"
-#include "core/reached.h"
+#include "core/graph/graph_walk.h"
+#include "core/runtime/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/replicate/heal/name/repair.h"
