@@ -1,4 +1,5 @@
-// ReportSender: sends the reports that translators post on a lane to glusterd (core/reports/report.h).
+// ReportSender: sends the reports that translators post on a lane to glusterd. See
+// core/reports/report.h.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,9 @@
 // Readers of option values as they are stored. Each reads the whole text or returns nullopt.
 //
-// core/text/units.h parses sizes, percentages and times. The functions here accept only those notations
-// that GlusterFS and every earlier release read too, because all nodes of a pool must agree on
-// whether a committed value is valid. option_input.h converts other notations before the commit.
+// core/text/units.h parses sizes, percentages and times. The functions here accept only those
+// notations that GlusterFS and every earlier release read too, because all nodes of a pool must
+// agree on whether a committed value is valid. option_input.h converts other notations before the
+// commit.
 #pragma once
 
 #include <cstdint>

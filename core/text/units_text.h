@@ -1,4 +1,5 @@
-// Scanning of text, for the parsers that core/text/units.h declares. It does not depend on the locale.
+// Scanning of text, for the parsers that core/text/units.h declares. It does not depend on the
+// locale.
 #pragma once
 
 #include <algorithm>

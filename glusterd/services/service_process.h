@@ -69,7 +69,8 @@ class ServiceProcess {
   void set_paused(bool is_paused);
   /// Closes the connection and leaves the process running. Suspends.
   void disconnect();
-  /// Reads and removes what the process recorded when it ended; see core/process/exit_cause.h. Suspends.
+  /// Reads and removes what the process recorded when it ended (core/process/exit_cause.h).
+  /// Suspends.
   std::optional<std::string> take_exit_cause();
 
   /// Sends a request as described in glusterfsd/admin/brick_ops.h. Suspends.

@@ -57,8 +57,8 @@ class Card {
   /// Reads the memory that the peer has lent into `into` (RDMA read).
   virtual Result<Void> fetch(const Loan& from, std::byte* into) = 0;
   /// Lets the peer read the bytes until end_loan().
-  /// cost  nothing for IoBufs that lie in slabs (core/runtime/io_slabs.h); as much as copying it for other
-  /// memory
+  /// cost  nothing for IoBufs that lie in slabs (core/runtime/io_slabs.h); as much as copying it
+  /// for other memory
   virtual Result<Loan> lend(std::span<const std::byte> bytes) = 0;
   /// Ends the oldest loan.
   virtual void end_loan() = 0;

@@ -1,8 +1,8 @@
 // Shared payload buffers. Over a local link (rpc/shm/link.h) the client does not send large
 // payloads: the brick reads them from the client's memory, which saves two of three copies.
 //
-//   1  The client's buffers are in shared memory (core/runtime/io_slabs.h). It sends its pid and the
-//      descriptors of that memory and of a ledger (msg::local_memory). The brick maps both.
+//   1  The client's buffers are in shared memory (core/runtime/io_slabs.h). It sends its pid and
+//      the descriptors of that memory and of a ledger (msg::local_memory). The brick maps both.
 //   2  A message carries references to its buffers instead of the payload, and its record mark has
 //      the flag onc::lent_payload.
 //   3  The ledger shows which buffers are lent. The brick clears an entry when it is done with the
