@@ -106,6 +106,21 @@ def test_a_copy_of_many_files_goes_on_within_the_redundancy(box):
     assert a_copy_of_many_files_meets_a_power_loss(box, "disperse", (0,)) == []
 
 
+def test_a_script_that_copies_files_fails_after_a_power_loss(box):
+    """Each cp has ended when the power fails. The script's next one learns of the loss, and another job does not."""
+    volume, mount = start(box, "replica3")
+    script = f"cp /etc/passwd {mount / 'early'}; echo copied; read; cp /etc/passwd {mount / 'late'}"
+    with subprocess.Popen(["bash", "-ec", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                          text=True, start_new_session=True) as job:
+        assert job.stdout.readline() == "copied\n"
+        volume.lose_power(0, 1, 2)
+        volume.restore_power(0, 1, 2)
+        volume.wait_for_bricks(mount, 3)
+        (mount / "other").write_bytes(b"other")
+        _, errors = job.communicate("\n", timeout=60)
+    assert job.returncode != 0 and "Input/output error" in errors
+
+
 def a_writer_goes_on_after_the_loss_of_one_brick(box, form):
     volume, mount = start(box, form)
     data = content("file")

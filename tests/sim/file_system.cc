@@ -227,14 +227,18 @@ int FileSystem::sync_all() {
     --foreign_errors;
     return EIO;
   }
+  write_back();
+  if (this_fiber::exists()) synced_at_ = Lane::current().now();
+  return 0;
+}
+
+void FileSystem::write_back() {
   const OwnCalls own;
   for (auto& [ino, file] : files_) {
     file.durable = content_of(file.fd, std::move(file.durable));
     file.needs_commit = false;
   }
   commit_journal();
-  if (this_fiber::exists()) synced_at_ = Lane::current().now();
-  return 0;
 }
 
 // --- Power loss ---------------------------------------------------------------------------------

@@ -55,6 +55,8 @@ class FileSystem {
   bool is_brick_killed = false;
   /// So many calls of syncfs fail next, because of a file that does not belong to the brick.
   unsigned foreign_errors = 0;
+  /// Makes everything durable without the brick's knowledge, as the kernel does in the background.
+  void write_back();
   /// Decides what survives. Later system calls have no effect on it.
   void cut_power();
   /// Replaces the directory with what has survived. The brick must have stopped.

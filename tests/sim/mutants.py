@@ -35,6 +35,9 @@ ROOT = HERE.parent.parent
 POOL_SIM = "tests/sim/pool/pool_sim"
 POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
 PRELOADED = ("core/libashlar-core.so", "rpc/libashlar-rpc.so")
+# The simulator's own program contains this code.
+IN_CLUSTER_SIM = ("client/check/", "protocol/recovery/dead_brick.h", "protocol/recovery/unknown_brick.h",
+                  "xlators/mount/front/")
 STORED_SEEDS = Path("/var/tmp/ashlar-checks/mutant-seeds")
 FIRST_ATTEMPT_SEEDS = 100  # these take about as long as the compilation of a large unit
 # The other programs that find faults, with their arguments for one seed.
@@ -159,8 +162,7 @@ def build_mutant(build, patch, scratch, is_partial=False, is_patched=True):
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
     targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
-               else [CLUSTER_SIM] if names[0].startswith(("client/check/", "protocol/recovery/dead_brick.h",
-                                                          "protocol/recovery/unknown_brick.h"))
+               else [CLUSTER_SIM] if names[0].startswith(IN_CLUSTER_SIM)
                else [*PRELOADED, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names, is_partial))
     linked = []

@@ -38,6 +38,7 @@ class SurvivingWriter {
   Result<Void> sync_after_uneven_checkpoints();
   Result<Void> sync_closed_file();
   Result<Void> end_before_power_loss();
+  Result<Void> close_before_write_back();
   Result<Void> append_to_full_disks();
 
   Result<Void> create();
@@ -261,6 +262,20 @@ Result<Void> SurvivingWriter::end_before_power_loss() {
   return close();
 }
 
+/// The kernels write the file back, but no brick takes a checkpoint.
+Result<Void> SurvivingWriter::close_before_write_back() {
+  if (cluster_.shape().has_write_delegations) return Void{};  // the client may still have the data
+  expect_power_loss();
+  TRY_VOID(write_next());
+  TRY_VOID(write_next());
+  TRY_VOID(close());
+  for (const std::size_t brick : cluster_.volume().bricks())
+    cluster_.file_system(brick).write_back();
+  reached("the power fails after the write-back of a closed file");
+  cut_power(cluster_.volume().bricks());
+  return check_content("it was whole on all disks");
+}
+
 /// Like a shell, this ignores the result of the close.
 Result<Void> SurvivingWriter::append_to_full_disks() {
   if (cluster_.shape().has_write_delegations) return Void{};  // such a client waits for space
@@ -287,7 +302,8 @@ void outlive_power_losses(Cluster& cluster) {
                                   &SurvivingWriter::sync_closed_file,
                                   &SurvivingWriter::end_before_power_loss,
                                   &SurvivingWriter::append_to_full_disks,
-                                  &SurvivingWriter::sync_after_uneven_checkpoints};
+                                  &SurvivingWriter::sync_after_uneven_checkpoints,
+                                  &SurvivingWriter::close_before_write_back};
   for (std::size_t course = 0; course < courses.size(); ++course) {
     const std::string path = fmt::format("survivor{}", course);
     if (!cluster.selection().admits(path)) continue;

@@ -68,6 +68,33 @@ TEST_F(WholeFragmentsTest, ANewFileIsNotRolledBack) {
     }));
 }
 
+/// With a brick down, the data version also rises without a write.
+TEST_F(WholeFragmentsTest, AFileThatWasWrittenWithoutABrickIsNotRolledBack) {
+  for (const NewFileWriter& write : std::vector<NewFileWriter>{append_in_pieces, rewrite_the_header,
+                                                               leave_holes, cut_the_end_off})
+    for (const bool stops_first : {true, false})
+      REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+        Scene scene(group);
+        if (stops_first) group.stop(2);
+        this_fiber::sleep_for(1s);
+        make_file(scene.client, "new", "");
+        FdPtr fd = open_file(scene.client, "new");
+        std::string content = write(scene.client, fd);
+        if (!stops_first) group.stop(2);
+        this_fiber::sleep_for(1s);
+        ASSERT_TRUE(scene.client.write(fd, content.size(), "end"));
+        ASSERT_TRUE(scene.client.send(Flush{.fd = std::move(fd)}));
+        this_fiber::sleep_for(2s);  // the client releases its lock
+        for (const std::size_t brick : {0U, 1U}) group.network.cut(SimGroup::host(brick));
+        for (const std::size_t brick : {0U, 1U}) group.cut_power(brick);
+        scene.stop_client();
+        group.start_all();
+        content += "end";
+        EXPECT_TRUE(read_anew(group, "new") == content.substr(0, 1 << 20))
+            << content.size() << " " << stops_first;
+      }));
+}
+
 TEST_F(WholeFragmentsTest, ACopyWithinTheVolumeIsNotRolledBack) {
   for (const std::uint32_t size : {300'001U, 3U << 20})
     REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {

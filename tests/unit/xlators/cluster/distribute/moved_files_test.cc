@@ -162,6 +162,7 @@ TEST_F(MovedFiles, FailAListingThatHasLostItsStateIfTheirSourceStaysAsALinktoFil
 
 TEST_F(MovedFiles, FailAListingThatHasLostItsStateIfTheBricksHaveStartedSinceARebalance) {
   with(2, [&] {
+    const Nanos began = Lane::current().now();
     PathClient user = client();
     make_files(user);
     StepwiseReader reader{user};
@@ -175,6 +176,8 @@ TEST_F(MovedFiles, FailAListingThatHasLostItsStateIfTheBricksHaveStartedSinceARe
       ASSERT_TRUE(graph_of_last_client().find(leaf)->fop(migrator, copy));
     }
     EXPECT_EQ(continue_elsewhere(reader), Errno::stale);
+    // This listing began just after the bricks had started.
+    EXPECT_EQ(continue_elsewhere(reader, (Lane::current().now() - began) / 2), Errno::ok);
   });
 }
 
