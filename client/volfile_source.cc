@@ -14,6 +14,7 @@
 #include "client/report_sender.h"
 #include "client/span_xlators.h"
 #include "client/thin_arbiter_links.h"
+#include "core/text/name_text.h"
 #include "protocol/credentials/admission.h"
 #include "protocol/s3/locked_objects.h"
 #include "rpc/tls/options.h"
@@ -300,6 +301,8 @@ Result<Void> VolfileSource::fetch(Connection& connection) {
     if (const auto code = static_cast<Errno>(reply.op_errno); admission::is_refusal(code))
       return refused(code);
     is_refused_ = !has_text_;
+    if (const auto reason = reply.xdata.dict.get_text(handshake_keys::refusal))
+      return fail(Errno::acces, "glusterd", name_text::for_terminal(*reason));
     const char* remedy = reply.op_errno == EACCES
                              ? "it contains credentials, which only root on that server gets"
                          : arguments_.volfile_id.contains("snaps/")

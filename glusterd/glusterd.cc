@@ -55,8 +55,8 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
           [this](const std::string& path, std::uint16_t port) { record_port(path, port); },
           [this](const std::string& path) { return is_brick_starting(path); }),
       listener_(
-          lane, services_.access, transport_options(settings), settings.working_directory,
-          remote_connections_max(),
+          lane, services_.access, services_.hosts, transport_options(settings),
+          settings.working_directory, remote_connections_max(),
           [this](Transport& transport, PendingConnections::TicketPtr ticket) {
             cli_.serve(transport, std::move(ticket));
           },
@@ -67,7 +67,7 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
             provisioners_.serve(std::move(transport), std::move(ticket));
           }) {
   services_.run_command = [this](const cli_protocol::Request& request) {
-    return cli_.answer(request, false);
+    return cli_.answer(request);
   };
   add_features(services_);
 }

@@ -415,11 +415,6 @@ Program* Connection::find_program(msg::ProgramId id) const {
   return found == programs_.end() ? nullptr : *found;
 }
 
-bool Connection::may_call(const Program* program, std::uint32_t procedure) const {
-  if (!options_.needs_privileged_port || peer().port < 1024) return true;
-  return program && program->is_unprivileged(procedure);
-}
-
 std::unique_ptr<IncomingCall> Connection::idle_call() {
   if (idle_calls_.empty()) return std::make_unique<IncomingCall>();
   std::unique_ptr<IncomingCall> call = std::move(idle_calls_.back());
@@ -431,7 +426,6 @@ Result<Void> Connection::take_call(RecordReader::Record record) {
   XdrReader in(record.body.bytes());
   TRY(const onc::CallHeader header, onc::read_call_header(in));
   Program* program = find_program(header.program);
-  if (!may_call(program, header.procedure)) return send_auth_error(header.xid);
   if (!program && header.program == msg::programs::dump) {
     serve_dump(header);
     return Void{};

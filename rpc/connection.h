@@ -29,8 +29,6 @@ struct ConnectionOptions {
   Nanos ping_timeout{0};
   /// A call without a reply for so long fails with notconn; 0: never. Checked once a second.
   Nanos frame_timeout = std::chrono::seconds(1800);
-  /// Calls from source ports above 1023 are rejected.
-  bool needs_privileged_port = false;
   /// Longest record before trust(), and after it.
   std::size_t untrusted_record_bytes = 1 << 20;
   std::size_t record_bytes = RecordReader::record_bytes_max;
@@ -197,7 +195,6 @@ class Connection {
   Result<Void> send_auth_error(std::uint32_t xid);
   void send_refusal(std::uint32_t xid, onc::AcceptStatus status, msg::ProgramId program);
   Program* find_program(msg::ProgramId id) const;
-  bool may_call(const Program* program, std::uint32_t procedure) const;
   void fail_waiting();
   void watch_time();
   Nanos watch_interval() const;

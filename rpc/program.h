@@ -86,11 +86,6 @@ class Program {
   virtual void connection_lost(Connection&) {}
   /// The last of those calls has ended.
   virtual void connection_ended(Connection&) {}
-  /// Procedures that a caller without a privileged port may use even where one is required.
-  virtual bool is_unprivileged(std::uint32_t procedure) const {
-    (void)procedure;
-    return false;
-  }
 
  private:
   const msg::ProgramId id_;

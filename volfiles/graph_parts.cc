@@ -103,6 +103,8 @@ VolumeBlock& add_leaf(GraphBuilder& graph, std::string name, std::string_view ho
     block.set("username", graph.volume().username);
     block.set("password", graph.volume().password);
   }
+  // A stored client.bind-insecure replaces this later.
+  if (!graph.is_on("server.allow-insecure")) block.set("client-bind-insecure", "off");
   block.set("transport.socket.ssl-enabled", graph.value("client.ssl"));
   copy_ssl_options(graph, block);
   return block;

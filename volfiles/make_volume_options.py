@@ -10,6 +10,7 @@ sys.dont_write_bytecode = True
 from option_reasons import reason_for  # noqa: E402
 
 FIELDS = 17
+GUARDING_TOPICS = {"access", "tls", "protection", "s3"}
 SCOPES = {"volume", "all", "command"}
 # What `volume set help` adds to the description, by the effect column.
 EFFECTS = {"yes": "", "none": " Has no effect in Ashlar.", "refused": " Not built in Ashlar."}
@@ -42,7 +43,7 @@ def default(text):
 
 
 def initialiser(fields):
-    (key, value, kind, limit, only, op_version, xlators, option, scope, flags, _topic, effect, pool_version, clone,
+    (key, value, kind, limit, only, op_version, xlators, option, scope, flags, topic, effect, pool_version, clone,
      deletes, switches_off, text) = fields
     flags = set() if flags == "-" else set(flags.split(","))
     if scope not in SCOPES or flags - FLAGS:
@@ -61,6 +62,7 @@ def initialiser(fields):
         f"OptionSupport::{SUPPORT[effect]}", quoted(reason["text"]), str(reason.get("blocks_start", False)).lower(),
         quoted("".join(SEPARATORS.get(flag, "") for flag in flags)), str(int(pool_version)),
         f"CloneValue::{clone}", column(deletes), column(switches_off),
+        str(topic in GUARDING_TOPICS).lower(),
     ]
     return "{" + ", ".join(parts) + "},\n"
 

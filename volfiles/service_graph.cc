@@ -71,7 +71,7 @@ Volfile snapd_volfile(const Volume& volume) {
   graph.copy_if_set(server, "auth.reject", "auth.addr." + name + ".reject");
   graph.copy_if_set(server, "auth.ssl-allow", "auth.login." + name + ".ssl-allow");
   graph.copy_if_set(server, "server.ssl", "transport.socket.ssl-enabled");
-  graph.copy_if_set(server, "server.allow-insecure", "rpc-auth-allow-insecure");
+  server.set("rpc-auth-allow-insecure", graph.value("server.allow-insecure"));
   for (const std::string key : {"root-squash", "all-squash", "anonuid", "anongid", "manage-gids"})
     graph.copy_if_set(server, "server." + key, key);
   return graph.take_finished();

@@ -116,6 +116,16 @@ std::string effective_value(const Volume& volume, std::string_view key) {
   return option == nullptr ? std::string() : std::string(default_for(volume, *option).value_or(""));
 }
 
+std::vector<std::pair<std::string, std::string>> unstored_access_options(const Volume& volume) {
+  std::vector<std::pair<std::string, std::string>> options;
+  for (const char* key : {"auth.allow", "server.allow-insecure"})
+    if (!volume.options.contains(key)) options.emplace_back(key, effective_value(volume, key));
+  if (!is_enabled(volume, "server.allow-insecure") &&
+      !volume.options.contains("client.bind-insecure"))
+    options.emplace_back("client.bind-insecure", "off");
+  return options;
+}
+
 bool is_default(const VolumeOption& option, std::string_view value) {
   const std::string_view usual = option.default_value.value_or("off");
   const std::optional<bool> is_on = parse_boolean(value);

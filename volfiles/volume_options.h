@@ -8,6 +8,8 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "core/result.h"
 #include "volfiles/volume.h"
@@ -85,6 +87,7 @@ struct VolumeOption {
   CloneValue clone_value;
   std::string_view deletes;       // what a value that retains less deletes, or empty
   std::string_view switches_off;  // comma list of features
+  bool guards_data;               // it controls access to the files, or protects them
 };
 
 /// Every option, in the order in which commands list them. Static.
@@ -108,6 +111,10 @@ bool is_enabled(const Volume& volume, std::string_view key);
 
 /// Whether `value` is the option's default. An option without one counts as off.
 bool is_default(const VolumeOption& option, std::string_view value);
+
+/// The options that decide who may use the volume and that it does not store, with their defaults.
+/// A new volume stores them, because GlusterFS and the previous release have other defaults.
+std::vector<std::pair<std::string, std::string>> unstored_access_options(const Volume& volume);
 
 /// Checks `value` against the option's type and limits. Returns the form to store (stored_form).
 /// errors  inval, in GlusterFS's wording

@@ -276,7 +276,7 @@ OperationGroups StorageClasses::operations() const {
   static constexpr Operation list[] = {
       {cli_protocol::op::volume_class, volume_class, Access::change, true},
       {cli_protocol::op::volume_class_list, list_classes, Access::inspect, false},
-      {cli_protocol::op::volume_class_status, class_run_status, Access::read, false},
+      {cli_protocol::op::volume_class_status, class_run_status, Access::inspect, false},
   };
   return {list};
 }

@@ -21,7 +21,7 @@ struct Services;
 /// Returns the "data" of the reply. An "op_errno" field in it moves to the envelope. May suspend.
 using Handler = Outcome<nlohmann::json> (*)(Services& services, const Fields& fields);
 
-/// read     changes nothing, and is open to remote callers
+/// read     changes nothing, and shows remote callers the volumes that admit them
 /// inspect  changes nothing, but only root on this node may run it
 /// change   only root on this node may run it, one such operation at a time
 enum class Access : std::uint8_t { read, inspect, change };

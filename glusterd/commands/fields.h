@@ -8,6 +8,10 @@
 
 #include "glusterd/state/command_error.h"
 
+namespace ashlar {
+struct PeerAddress;
+}
+
 namespace ashlar::glusterd {
 
 using Json = nlohmann::json;
@@ -15,11 +19,11 @@ using Json = nlohmann::json;
 class Fields {
  public:
   /// `object` must outlive this object.
-  explicit Fields(const nlohmann::json& object, bool is_remote = false)
-      : object_(object), is_remote_(is_remote) {}
+  explicit Fields(const nlohmann::json& object, const PeerAddress* remote = nullptr)
+      : object_(object), remote_(remote) {}
 
-  /// The request does not come from root on a node, so the answer must contain no secret.
-  bool is_remote() const { return is_remote_; }
+  /// The caller, unless it is root on a node. Only an operation with Access::read has one.
+  const PeerAddress* remote_caller() const { return remote_; }
 
   /// errors  for each accessor: the field is missing or has another type; the message names it
   Outcome<std::string> text(const char* name) const;
@@ -36,7 +40,7 @@ class Fields {
  private:
   const nlohmann::json* find(const char* name) const;
   const nlohmann::json& object_;
-  const bool is_remote_;
+  const PeerAddress* const remote_;
 };
 
 }  // namespace ashlar::glusterd

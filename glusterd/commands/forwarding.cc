@@ -7,6 +7,7 @@
 
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -133,6 +134,11 @@ std::optional<Reply> forward(Services& services, const Request& request) {
   const std::vector<Pool::Node> others = services.pool.others();
   const Volume* volume = others.empty() ? nullptr : volume_of(services, request);
   if (volume == nullptr || volume->bricks.empty()) return std::nullopt;
+  // These commands read a list and write it back, so they must run one at a time in the pool.
+  if ((request.op == op::volume_allow || request.op == op::volume_disallow) &&
+      pool_version(services.cluster.state()) == pool_version_max)
+    if (const std::optional<Pool::Node> leader = services.pool.find(services.pool.leader()))
+      return run_on(services, *leader, request);
   const bool is_heal = request.op == op::volume_heal || request.op == op::volume_heal_info;
   if (!is_heal && !needs_rebalance_coordinator(request) && !prefers_rebalance_coordinator(request))
     return std::nullopt;

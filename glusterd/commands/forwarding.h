@@ -9,8 +9,8 @@
 namespace ashlar::glusterd {
 
 /// Forwards the operation if another node must execute it. The node of a volume's first brick
-/// coordinates its rebalance, and heal commands need a node with bricks of the volume. Returns
-/// nothing if this node should execute the operation. Suspends.
+/// coordinates its rebalance, heal commands need a node with bricks of the volume, and the leader
+/// edits auth.allow. Returns nothing if this node should execute the operation. Suspends.
 std::optional<cli_protocol::Reply> forward(Services& services,
                                            const cli_protocol::Request& request);
 

@@ -60,6 +60,7 @@ struct Services {
   const ThisNode node{settings.bind_address};
   Pool pool{lane, settings, cluster, disk, node};
   PoolAccess access{lane, cluster, pool, disk};
+  HostAccess hosts{lane, cluster, node, events};
   Portmap portmap;
   OwnNames own_names{lane, settings, cluster, pool, node};
   Bricks bricks{lane, settings, cluster, portmap, pool, own_names};
@@ -69,7 +70,7 @@ struct Services {
   Rebalances rebalances{lane, settings, cluster, pool, disk};
   Hooks hooks{settings.working_directory + "/hooks/1", settings.hooks_directory};
   GraphCheck graph_check{lane, settings};
-  HandshakeProgram handshake{settings, cluster, access};
+  HandshakeProgram handshake{settings, cluster, access, hosts};
   /// Executes an operation as if the gluster command had sent it. Suspends.
   std::function<cli_protocol::Reply(const cli_protocol::Request&)> run_command;
   std::vector<std::unique_ptr<Feature>> features;

@@ -219,7 +219,7 @@ HttpReply Console::act(std::string_view action, const HttpRequest& request,
   }
   cli_protocol::Request attributed = *command;
   attributed.command = who + command->command;
-  const cli_protocol::Reply reply = cli_.answer(attributed, false);
+  const cli_protocol::Reply reply = cli_.answer(attributed);
   const Outcome<Json> result = reply.op_ret == 0 ? result_of_action(services_, *command, reply.data)
                                                  : Outcome<Json>(refuse(reply.op_errstr));
   if (reply.op_ret == 0 && !result)

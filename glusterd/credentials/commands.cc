@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "glusterd/credentials/credentials.h"
+#include "glusterd/credentials/refused_hosts.h"
 #include "glusterd/credentials/survey.h"
 #include "protocol/cli_protocol.h"
 #include "rpc/tls/authority.h"
@@ -21,20 +22,6 @@ Outcome<Void> ensure_authority(Services& services) {
   TRY(const TlsIdentity made, or_refuse(offload([&] { return make_authority(name); })));
   TRY_VOID(services.cluster.commit(CreateAuthority{made.certificate, made.key}));
   return Void{};
-}
-
-std::set<std::string> unconfirmed_in(AccessSurvey survey) {
-  survey.unreachable.merge(survey.late);
-  return survey.unreachable;
-}
-
-/// Waits until the bricks have the new rules. Returns a reply that names those that do not.
-Json confirmed_reply(Services& services, const std::string& volume = "") {
-  const auto missing = unconfirmed_in(await_access(services, &AccessSurvey::late, volume));
-  if (missing.empty()) return Json::object();
-  return {{"warning", fmt::format("the change is not yet in force on {}. A brick enforces it once "
-                                  "it responds and its glusterd is connected to the pool",
-                                  fmt::join(missing, ", "))}};
 }
 
 Outcome<Void> check_nobody_loses_access(const AccessSurvey& survey) {
@@ -168,6 +155,7 @@ OperationGroups Credentials::operations() const {
       {cli_protocol::op::pool_secure_off, open_pool, Access::change, true},
       {cli_protocol::op::pool_secure_status, show_pool_access, Access::inspect, false},
       {cli_protocol::op::node_admission, survey_own_node, Access::inspect, false},
+      {cli_protocol::op::node_refused_hosts, report_refused_hosts, Access::inspect, false},
       {cli_protocol::op::volume_authorize, authorize_client, Access::change, true},
       {cli_protocol::op::volume_revoke, revoke_grant, Access::change, true},
       {cli_protocol::op::volume_grants, list_grants, Access::inspect, false},

@@ -1,10 +1,11 @@
-// Warns of grants that expire, and of a node's credential that cannot be renewed.
+// Warns of refused hosts, of grants that expire, and of a node's credential that cannot be renewed.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "core/text/units.h"
 #include "glusterd/credentials/credentials.h"
+#include "glusterd/credentials/refused_hosts.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -27,6 +28,7 @@ void Credentials::check(Services& services, const NodeFacts& facts, Findings& fi
     findings.problem(coded("certificate-invalid"),
                      "glusterd cannot write this node's credential: " + failure,
                      "Remove the cause; glusterd tries again every minute");
+  for (Finding& one : find_refused_hosts(services)) findings.add(std::move(one));
   if (facts.is_for_pool_report && facts.has_majority && !services.pool.is_leader()) return;
   const std::int64_t now_s = services.lane.wall_time().sec;
   for (const auto& [volume, grants] : services.cluster.state().settings.access.grants)

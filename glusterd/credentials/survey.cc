@@ -2,6 +2,9 @@
 #include "glusterd/credentials/survey.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 #include "core/text/name_text.h"
 #include "glusterd/commands/client_kinds.h"
@@ -10,9 +13,12 @@
 #include "glusterd/state/json_text.h"
 #include "protocol/cli_protocol.h"
 #include "rpc/tls/secure_access.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
+
+using Names = std::vector<std::string>;
 
 struct SurveyedServer {
   std::string volume, label;
@@ -45,8 +51,12 @@ std::vector<SurveyedServer> surveyed_servers(Services& services, const std::stri
 
 Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
   if (const std::string key = text_in(fields.all(), "node_key"); !key.empty())
-    return Json{{"used_with_key", services.handshake.clients_with_key(
-                                      key, key == services.pool.identity()->own_key())}};
+    return Json{
+        {"used_with_key", services.handshake.clients_of(
+                              {.key = key,
+                               .is_this_node = key == services.pool.identity()->own_key(),
+                               .addresses = fields.texts("addresses").value_or(Names()),
+                               .kept_volumes = fields.texts("kept_volumes").value_or(Names())})}};
   const std::uint64_t revision = services.cluster.state().settings.access.revision;
   const bool has_authority = services.access.credential() != nullptr;
   // Without that file, a client with an administrator's certificate asks glusterd in plain.
@@ -58,7 +68,11 @@ Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
     const Json answer = server.ask({{"what", "admission"}}).value_or(Json());
     const admission::Rules rules =
         has_authority ? services.access.rules_of(server.volume) : admission::Rules{};
-    if (text_in(answer, "rules") != rules.encode()) found.late.insert(server.label);
+    // A receiver, and a brick of the previous release, report no version.
+    const std::uint64_t version = number_in(answer, "volume_version");
+    if (text_in(answer, "rules") != rules.encode() ||
+        (version != 0 && version < number_in(fields.all(), "volume_version")))
+      found.late.insert(server.label);
     for (const Json& client : list_in(answer, "clients")) {
       const std::string proof = text_in(client, "proof");
       if (text_in(client, "process") == "rebalance" && flag_in(client, "has_password"))
@@ -73,6 +87,10 @@ Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
     return Void{};
   });
   found.strangers.merge(services.handshake.plain_snapshot_clients());
+  // A node without bricks of the volume serves its volfile too.
+  if (const VolumeRecord* record = services.cluster.state().find(text_in(fields.all(), "volume"));
+      record != nullptr && record->volume.version < number_in(fields.all(), "volume_version"))
+    found.late.insert("node " + services.cluster.state().node.text());
   return Json{{"revision", services.access.failure().empty() ? revision : 0},
               {"late", found.late},
               {"strangers", found.strangers},
@@ -82,10 +100,12 @@ Outcome<Json> survey_own_node(Services& services, const Fields& fields) {
 
 AccessSurvey survey_access(Services& services, const std::string& volume) {
   const std::uint64_t revision = services.cluster.state().settings.access.revision;
+  const VolumeRecord* record = services.cluster.state().find(volume);
+  const std::uint64_t version = record == nullptr ? 0 : record->volume.version;
   AccessSurvey all;
   parallel(all_nodes(services), [&](const Pool::Node& node) {
     const Json part = service_on(services, node, cli_protocol::op::node_admission,
-                                 {{"volume", volume}}, Json::object());
+                                 {{"volume", volume}, {"volume_version", version}}, Json::object());
     if (part.contains("failure"))
       all.unreachable.insert("node " + node.name());
     else if (number_in(part, "revision") < revision)
@@ -103,12 +123,25 @@ AccessSurvey survey_access(Services& services, const std::string& volume) {
   return all;
 }
 
-std::set<std::string> volumes_used_with_key_of(Services& services, const Pool::Node& holder) {
+std::set<std::string> volumes_used_as_node(Services& services, const Pool::Node& holder) {
+  Names addresses, kept;
+  for (const std::string& name : holder.contact.hostnames)
+    addresses.append_range(offload([&] { return addresses_of(name); }));
+  if (!services.cluster.state().settings.access.is_secured()) {
+    kept.emplace_back(shared_storage_volume);  // its mounts have the password
+    for (const auto& [name, record] : auto(services.cluster.state().volumes))
+      if (std::ranges::any_of(addresses, [&](const std::string& address) {
+            return services.hosts.is_listed(effective_value(record.volume, "auth.allow"), address);
+          }))
+        kept.push_back(name);
+  }
+  const Json question = {
+      {"node_key", holder.contact.key}, {"addresses", addresses}, {"kept_volumes", kept}};
   std::set<std::string> volumes;
   parallel(all_nodes(services), [&](const Pool::Node& node) {
     // The clients of a node that does not answer have turned to another one.
-    const Json part = service_on(services, node, cli_protocol::op::node_admission,
-                                 {{"node_key", holder.contact.key}}, Json::object());
+    const Json part =
+        service_on(services, node, cli_protocol::op::node_admission, question, Json::object());
     for (const Json& one : list_in(part, "used_with_key"))
       if (one.is_string()) volumes.insert(one.get<std::string>());
     return Void{};
@@ -125,6 +158,19 @@ AccessSurvey await_access(Services& services, std::set<std::string> AccessSurvey
         this_fiber::sleep_for(std::chrono::milliseconds(100)) == Wake::canceled)
       return survey;
   }
+}
+
+std::set<std::string> unconfirmed_in(AccessSurvey survey) {
+  survey.unreachable.merge(survey.late);
+  return survey.unreachable;
+}
+
+Json confirmed_reply(Services& services, const std::string& volume) {
+  const auto missing = unconfirmed_in(await_access(services, &AccessSurvey::late, volume));
+  if (missing.empty()) return Json::object();
+  return {{"warning", fmt::format("the change is not yet in force on {}. A brick enforces it once "
+                                  "it responds and its glusterd is connected to the pool",
+                                  fmt::join(missing, ", "))}};
 }
 
 }  // namespace ashlar::glusterd

@@ -24,12 +24,18 @@ Outcome<nlohmann::json> survey_own_node(Services& services, const Fields& fields
 /// volume  limits the survey to that volume, unless it is empty
 AccessSurvey survey_access(Services& services, const std::string& volume = "");
 
-/// Describes the volumes and snapshots that root's clients on the node use with its credential.
+/// Describes the volumes and snapshots that admit clients on the node only because it is a node.
 /// Every such client is connected to one glusterd of the pool.
-std::set<std::string> volumes_used_with_key_of(Services& services, const Pool::Node& holder);
+std::set<std::string> volumes_used_as_node(Services& services, const Pool::Node& holder);
 
 /// Repeats the survey until `pending` is empty, or for 30 seconds, and returns the last one.
 AccessSurvey await_access(Services& services, std::set<std::string> AccessSurvey::* pending,
                           const std::string& volume = "");
+
+/// The nodes and bricks that have not confirmed the current rules.
+std::set<std::string> unconfirmed_in(AccessSurvey survey);
+
+/// Waits until the bricks have the new rules. Returns a reply that names those that do not.
+nlohmann::json confirmed_reply(Services& services, const std::string& volume = "");
 
 }  // namespace ashlar::glusterd

@@ -10,6 +10,7 @@ std::span<const Operation> volume_brick_operations();
 std::span<const Operation> volume_rebalance_operations();
 std::span<const Operation> volume_lifecycle_operations();
 std::span<const Operation> volume_option_operations();
+std::span<const Operation> volume_allow_operations();
 std::span<const Operation> volume_get_operations();
 std::span<const Operation> volume_info_operations();
 std::span<const Operation> volume_status_operations();
@@ -30,6 +31,7 @@ class BasicCommands final : public Feature {
             volume_rebalance_operations(),
             volume_lifecycle_operations(),
             volume_option_operations(),
+            volume_allow_operations(),
             volume_get_operations(),
             volume_info_operations(),
             volume_status_operations(),

@@ -84,16 +84,23 @@ Outcome<Json> replace_peer(Services& services, const Fields& fields) {
   return Json{{"empty_bricks", std::move(empty)}};
 }
 
-/// In a secured pool, root's clients on a node use its credential, which ends with the detach.
-/// Suspends.
+/// Volumes admit root's clients on a node by its credential or by the keyword in auth.allow. Both
+/// end with the detach. Suspends.
 Outcome<Void> check_no_client_loses_access(Services& services, const Pool::Node& node) {
   const ClusterState& state = services.cluster.state();
-  if (!state.settings.access.is_secured() || !node.is_connected) return Void{};
+  if (!node.is_connected) return Void{};
   for (const auto& [name, record] : state.volumes)
     if (std::ranges::count(record.volume.bricks, node.contact.uuid, &Brick::node) > 0)
       return Void{};  // Pool::detach() refuses
-  const std::set<std::string> used = volumes_used_with_key_of(services, node);
+  const std::set<std::string> used = volumes_used_as_node(services, node);
   if (used.empty()) return Void{};
+  if (!services.cluster.state().settings.access.is_secured())
+    return refuse(fmt::format(
+        "clients on {0} are admitted only because it is a node, and would lose access to:\n  {1}\n"
+        "Unmount them there, or run 'gluster volume allow VOLNAME {0}' for each volume. 'gluster "
+        "peer detach {0} force' can disconnect these clients, which lose their locks and unsent "
+        "writes",
+        node.name(), fmt::join(used, "\n  ")));
   return refuse(fmt::format(
       "clients on {0} use the credential of that node, and would lose access to:\n  {1}\nUnmount "
       "them there, or mount them again from another server with a credential from 'gluster volume "
@@ -157,8 +164,8 @@ std::string peer_state_text(std::uint32_t state) {
 
 std::span<const Operation> peer_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::peer_status, peer_status, Access::read, false},
-      {cli_protocol::op::pool_list, pool, Access::read, false},
+      {cli_protocol::op::peer_status, peer_status, Access::inspect, false},
+      {cli_protocol::op::pool_list, pool, Access::inspect, false},
       {cli_protocol::op::peer_probe, probe, Access::change, true},
       {cli_protocol::op::peer_accept, accept, Access::change, true},
       {cli_protocol::op::peer_detach, detach, Access::change, true},

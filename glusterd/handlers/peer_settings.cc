@@ -67,7 +67,7 @@ Outcome<Json> list_peer_labels(Services& services, const Fields&) {
 std::span<const Operation> peer_setting_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::peer_label, label_peer, Access::change, true},
-      {cli_protocol::op::peer_labels, list_peer_labels, Access::read, false},
+      {cli_protocol::op::peer_labels, list_peer_labels, Access::inspect, false},
       {cli_protocol::op::peer_maintenance, set_peer_maintenance, Access::change, true},
   };
   return operations;

@@ -10,12 +10,7 @@ std::unexpected<CommandError> unknown() { return refuse(""); }
 
 Outcome<Json> getspec(Services& services, const Fields& fields) {
   TRY(const std::string key, fields.text("key"));
-  const Spec spec = services.handshake.find_volfile(key, !fields.is_remote(), {0, op_version_max});
-  if (!spec && spec.error() == EACCES) {
-    return refuse(
-        fmt::format("The volfile {} contains credentials; ask for it as root on the server.", key),
-        EACCES);
-  }
+  const Spec spec = services.handshake.find_volfile(key, true, {0, op_version_max});
   if (!spec) return unknown();
   return Json{{"spec", *spec}};
 }
@@ -51,12 +46,12 @@ Outcome<Json> fsm_log(Services&, const Fields& fields) {
 
 std::span<const Operation> system_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::system_getspec, getspec, Access::read, false},
-      {cli_protocol::op::system_getwd, getwd, Access::read, false},
-      {cli_protocol::op::system_portmap, brick_port, Access::read, false},
-      {cli_protocol::op::system_uuid_get, uuid_get, Access::read, false},
+      {cli_protocol::op::system_getspec, getspec, Access::inspect, false},
+      {cli_protocol::op::system_getwd, getwd, Access::inspect, false},
+      {cli_protocol::op::system_portmap, brick_port, Access::inspect, false},
+      {cli_protocol::op::system_uuid_get, uuid_get, Access::inspect, false},
       {cli_protocol::op::system_uuid_reset, uuid_reset, Access::change, true},
-      {cli_protocol::op::system_fsm_log, fsm_log, Access::read, false},
+      {cli_protocol::op::system_fsm_log, fsm_log, Access::inspect, false},
   };
   return operations;
 }

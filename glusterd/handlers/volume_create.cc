@@ -7,6 +7,8 @@
 #include "glusterd/commands/new_bricks.h"
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
+#include "glusterd/handlers/volume_option.h"
+#include "protocol/access/refusals.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -77,6 +79,14 @@ std::string warning_of_user_form(const FileImport& files) {
       files.needs_user_form);
 }
 
+std::string note_on_access(const Services& services, const std::string& volume) {
+  const std::string command = services.cluster.state().settings.access.is_secured()
+                                  ? fmt::format("gluster volume authorize {} NAME", volume)
+                                  : refusals::allow_command(volume, "ADDRESS");
+  return fmt::format("Only the pool's nodes can use this volume. To admit a client, run '{}'.",
+                     command);
+}
+
 Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   TRY(CreateVolume command, read_request(services, fields));
   command.node_names = locate_bricks(services, command.volume.bricks);
@@ -92,9 +102,16 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   const Volume before{.name = command.volume.name, .id = command.volume.id};
   TRY_VOID(journaled(services, before, command.volume.bricks,
                      [&] { return make_volume(services, command, force, files); }));
+  // This is a command of its own, so that nodes of the previous release apply it too.
+  if (const Outcome<Void> closed = store_access_options(services, command.volume.name); !closed)
+    return refuse(
+        fmt::format("the volume is created, but its access options are not stored: {}. "
+                    "Run 'gluster volume reset {} auth.allow' before you start it",
+                    closed.error().text, command.volume.name));
   services.hooks.after("create", {"--volname=" + command.volume.name});
   nlohmann::json reply = warning_of_thin_arbiter(services, command.volume, command.volume.bricks);
   reply.update({{"volname", command.volume.name}, {"id", command.volume.id.text()}});
+  reply["notes"] = Json::array({note_on_access(services, command.volume.name)});
   reply = with_warning(std::move(reply), warning_of_user_form(files));
   return with_warning(std::move(reply), files.warning);
 }

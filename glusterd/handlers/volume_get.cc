@@ -105,7 +105,7 @@ Outcome<Json> get(Services& services, const Fields& fields) {
 
 std::span<const Operation> volume_get_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::volume_get, get, Access::read, true},
+      {cli_protocol::op::volume_get, get, Access::inspect, true},
   };
   return operations;
 }

@@ -1,14 +1,22 @@
 // Handlers of volume list and volume info.
+#include <ranges>
+
 #include "glusterd/handlers/handlers.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
 
-Outcome<nlohmann::json> list(Services& services, const Fields&) {
-  nlohmann::json names = nlohmann::json::array();
-  for (const auto& [name, record] : services.cluster.state().volumes) names.push_back(name);
-  return nlohmann::json{{"volumes", std::move(names)}};
+/// The names of the volumes that the caller may see. Suspends.
+std::vector<std::string> visible_volumes(Services& services, const Fields& fields) {
+  auto names = std::ranges::to<std::vector>(std::views::keys(services.cluster.state().volumes));
+  if (const PeerAddress* caller = fields.remote_caller())
+    std::erase_if(names, [&](const auto& name) { return !services.hosts.admit(*caller, name); });
+  return names;
+}
+
+Outcome<nlohmann::json> list(Services& services, const Fields& fields) {
+  return nlohmann::json{{"volumes", visible_volumes(services, fields)}};
 }
 
 int shown_type_code(const Volume& volume) {
@@ -83,9 +91,14 @@ Outcome<nlohmann::json> volume_info(Services& services, const Fields& fields) {
   const ClusterState& state = services.cluster.state();
   if (!wanted.empty() && state.find(wanted) == nullptr)
     return refuse("Volume does not exist", cli_protocol::op_errno::no_such_volume);
+  if (!wanted.empty() && fields.remote_caller() != nullptr)
+    if (const Result<Void> admitted = services.hosts.admit(*fields.remote_caller(), wanted);
+        !admitted)
+      return refuse(admitted.error().detail, EACCES);
   nlohmann::json volumes = nlohmann::json::array();
-  for (const auto& [name, record] : state.volumes)
-    if (wanted.empty() || name == wanted) volumes.push_back(info_json(state, record));
+  for (const std::string& name :
+       wanted.empty() ? visible_volumes(services, fields) : std::vector{wanted})
+    if (const VolumeRecord* record = state.find(name)) volumes.push_back(info_json(state, *record));
   return nlohmann::json{{"volumes", std::move(volumes)}};
 }
 

@@ -1,5 +1,8 @@
 // Handlers of volume set, volume reset, volume set help and nfs-ganesha, and of option groups.
+#include "glusterd/handlers/volume_option.h"
+
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstring>
@@ -105,30 +108,6 @@ Json notes_on(const ClusterState& state, const SetOptions& command) {
   return notes;
 }
 
-Outcome<Json> set_options(Services& services, const std::string& volume, const KeyValues& typed) {
-  SetOptions command{.volume = volume, .options = {}};
-  std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
-  for (const auto& [key, value] : typed) {
-    TRY(OptionSetting setting, admit_setting(key, value));
-    // NFS-Ganesha caches attributes until the bricks tell it of a change.
-    if (find_option(setting.key) == find_option("ganesha.enable") &&
-        parse_boolean(setting.value) == true)
-      command.options.emplace_back("features.cache-invalidation", "on");
-    arguments.push_back(fmt::format("{}={}", setting.key, setting.value));
-    command.options.emplace_back(std::move(setting.key), std::move(setting.value));
-  }
-  arguments.push_back("--gd-workdir=" + services.settings.working_directory);
-  const auto granular_heal = take_granular_heal(services.cluster.state(), command);
-  TRY_VOID(apply_shared_storage(services, command));
-  TRY(Change change, change_options(services, command, "set", arguments));
-  if (granular_heal) TRY_VOID(services.cluster.commit(*granular_heal));
-  Json data = Json::object();
-  if (!change.message.empty()) data["message"] = std::move(change.message);
-  if (Json notes = notes_on(services.cluster.state(), command); !notes.empty())
-    data["notes"] = std::move(notes);
-  return data;
-}
-
 Outcome<Json> set_option(Services& services, const Fields& fields) {
   TRY(const std::string volume, fields.text("volname"));
   TRY(const KeyValues typed, fields.pairs("options"));
@@ -159,17 +138,40 @@ Outcome<Void> restore_quota_statfs(Services& services, const ResetOptions& comma
   return Void{};
 }
 
+Json notes_on_kept_options(const VolumeRecord& record) {
+  std::vector<std::string> kept;
+  for (const auto& [key, value] : record.volume.options)
+    if (const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
+        option != nullptr && option->guards_data && !is_default(*option, value))
+      kept.push_back(key);
+  if (kept.empty()) return Json::array();
+  return Json::array(
+      {fmt::format("These options control access or protect files, and have kept their values: {}. "
+                   "To reset one, run 'gluster volume reset {} OPTION'.",
+                   fmt::join(kept, ", "), record.volume.name)});
+}
+
 Outcome<Json> reset_option(Services& services, const Fields& fields) {
   ResetOptions command;
   TRY(command.volume, fields.text("volname"));
   TRY(command.key, fields.text("key"));
   TRY(command.force, fields.boolean("force"));
+  command.keeps_guards = command.key.empty() && command.volume != "all";
   const std::vector<std::string> arguments = {
       "--volname=" + command.volume, "--version=1", "--volume-op=reset",
       "--gd-workdir=" + services.settings.working_directory};
   TRY(Change change, change_options(services, command, "reset", arguments));
   TRY_VOID(restore_quota_statfs(services, command));
-  return Json{{"message", std::move(change.message)}};
+  Json reply = {{"message", std::move(change.message)}};
+  if (const VolumeOption* option = find_option(command.key);
+      command.volume != "all" && option != nullptr &&
+      (option->key == "auth.allow" || option->key == "server.allow-insecure"))
+    TRY_VOID(store_access_options(services, command.volume));
+  if (const VolumeRecord* record = services.cluster.state().find(command.volume);
+      record != nullptr && command.keeps_guards)
+    if (Json notes = notes_on_kept_options(*record); !notes.empty())
+      reply["notes"] = std::move(notes);
+  return reply;
 }
 
 Outcome<Json> set_help(Services&, const Fields&) {
@@ -216,13 +218,44 @@ Outcome<Json> option_group(Services& services, const Fields& fields) {
 
 }  // namespace
 
+Outcome<Json> set_options(Services& services, const std::string& volume, const KeyValues& typed) {
+  SetOptions command{.volume = volume, .options = {}};
+  std::vector<std::string> arguments = {"--volname=" + command.volume, "-o"};
+  for (const auto& [key, value] : typed) {
+    TRY(OptionSetting setting, admit_setting(key, value));
+    // NFS-Ganesha caches attributes until the bricks tell it of a change.
+    if (find_option(setting.key) == find_option("ganesha.enable") &&
+        parse_boolean(setting.value) == true)
+      command.options.emplace_back("features.cache-invalidation", "on");
+    arguments.push_back(fmt::format("{}={}", setting.key, setting.value));
+    command.options.emplace_back(std::move(setting.key), std::move(setting.value));
+  }
+  arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+  const auto granular_heal = take_granular_heal(services.cluster.state(), command);
+  TRY_VOID(apply_shared_storage(services, command));
+  TRY(Change change, change_options(services, command, "set", arguments));
+  if (granular_heal) TRY_VOID(services.cluster.commit(*granular_heal));
+  Json data = Json::object();
+  if (!change.message.empty()) data["message"] = std::move(change.message);
+  if (Json notes = notes_on(services.cluster.state(), command); !notes.empty())
+    data["notes"] = std::move(notes);
+  return data;
+}
+
+Outcome<Void> store_access_options(Services& services, const std::string& volume) {
+  TRY(const VolumeRecord* record, services.cluster.state().get(volume));
+  const SetOptions command{.volume = volume, .options = unstored_access_options(record->volume)};
+  if (!command.options.empty()) TRY_VOID(services.cluster.commit(command));
+  return Void{};
+}
+
 std::span<const Operation> volume_option_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_set, set_option, Access::change, true},
       {cli_protocol::op::volume_reset, reset_option, Access::change, true},
       {cli_protocol::op::nfs_ganesha, switch_ganesha, Access::change, true},
-      {cli_protocol::op::volume_set_help, set_help, Access::read, false},
-      {cli_protocol::op::option_group, option_group, Access::read, false},
+      {cli_protocol::op::volume_set_help, set_help, Access::inspect, false},
+      {cli_protocol::op::option_group, option_group, Access::inspect, false},
   };
   return operations;
 }

@@ -215,7 +215,7 @@ Outcome<Json> volume_status(Services& services, const Fields& fields) {
 
 std::span<const Operation> volume_status_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::volume_status, volume_status, Access::read, true},
+      {cli_protocol::op::volume_status, volume_status, Access::inspect, true},
   };
   return operations;
 }

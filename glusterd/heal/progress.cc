@@ -98,7 +98,7 @@ VolumeHealProgress pool_heal_progress(Services& services, const std::string& vol
 
 std::span<const Operation> heal_progress_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::volume_heal_progress, show_heal_progress, Access::read, false},
+      {cli_protocol::op::volume_heal_progress, show_heal_progress, Access::inspect, false},
   };
   return operations;
 }

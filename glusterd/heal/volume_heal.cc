@@ -343,7 +343,7 @@ Outcome<Json> heal_info(Services& services, const Fields& fields) {
 std::span<const Operation> volume_heal_operations() {
   static constexpr Operation operations[] = {
       {cli_protocol::op::volume_heal, heal, Access::change, true},
-      {cli_protocol::op::volume_heal_info, heal_info, Access::read, true},
+      {cli_protocol::op::volume_heal_info, heal_info, Access::inspect, true},
   };
   return operations;
 }

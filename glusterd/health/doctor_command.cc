@@ -45,8 +45,11 @@ Outcome<Json> doctor(Services& services, const Fields&) {
   if (services.cluster.state().settings.access.is_secured())
     findings.good("access", "the pool is secured");
   else
-    findings.add({"access", Finding::State::note, "the pool is open: clients need no credential",
-                  "To close it, run 'gluster volume authorize' for each client, and then 'gluster "
+    findings.add({"access", Finding::State::note,
+                  "the pool is not secured: volumes admit hosts by their addresses, and their "
+                  "traffic is not encrypted",
+                  "To require credentials, run 'gluster volume authorize' for each client, and "
+                  "then 'gluster "
                   "pool secure'"});
   check_other_nodes(services, findings);
   return findings_json(findings);

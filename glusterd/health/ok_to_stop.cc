@@ -11,6 +11,7 @@
 
 #include "glusterd/commands/client_kinds.h"
 #include "glusterd/commands/named_node.h"
+#include "glusterd/credentials/refused_hosts.h"
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/health/health.h"
 #include "glusterd/health/stop_verdict.h"
@@ -176,6 +177,10 @@ Outcome<Json> Health::ok_to_stop(const Gfid& node) {
   for (VolumeToCheck& one : volumes)
     one.loses_thin_arbiter = !one.volume.thin_arbiters.empty() &&
                              node_of_host(services_, one.volume.thin_arbiters.front().host) == node;
+  const std::vector<Finding> refusals = survey_refused_hosts(services_);
+  for (VolumeToCheck& one : volumes)
+    for (const Finding& refusal : refusals)
+      if (refusal.volume == one.volume.name) one.refusals.push_back(refusal);
   StopInquiry inquiry(services_, nursery_, members, node);
   const auto judge = [&](bool with_checkpoints) {
     inquiry.examine(volumes, with_checkpoints);

@@ -309,6 +309,8 @@ void StopJudge::judge_volume(const VolumeToCheck& checked) {
   volume_ = &checked.volume;
   checked_ = &checked;
   judge_server_quorum();
+  for (const Finding& refusal : checked.refusals)
+    add("host-refused", refusal.text, refusal.remedy, Duration::permanent);
   const std::vector<std::span<const Brick>> sets = brick_sets(*volume_);
   judge_layout(sets);
   for (const auto& [number, facts] : checked.sets) judge_set(sets.at(number), facts);

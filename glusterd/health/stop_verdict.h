@@ -39,7 +39,8 @@ struct SetFacts {
 struct VolumeToCheck {
   Volume volume;                              ///< It is started.
   std::map<std::size_t, SetFacts> sets = {};  ///< By number; those for which needs_facts() holds.
-  bool loses_thin_arbiter = false;  ///< The thin arbiter runs on the node that is to stop.
+  bool loses_thin_arbiter = false;     ///< The thin arbiter runs on the node that is to stop.
+  std::vector<Finding> refusals = {};  ///< See survey_refused_hosts().
 };
 
 /// Whether the set has a brick or its thin arbiter on the node, and could do without that node if

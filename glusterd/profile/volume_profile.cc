@@ -39,9 +39,8 @@ Outcome<Json> profile_info(Services& services, const Volume& volume, const Field
   TRY_VOID(check_nfs(fields));
   TRY(const std::string info, fields.text("info"));
   TRY(const bool peek, fields.boolean("peek"));
-  // Without `peek` the bricks begin a new interval, which a remote caller must not cause.
   return gather(services, volume, services.bricks.reachable_bricks(volume),
-                {{"action", "profile"}, {"info", info}, {"peek", peek || fields.is_remote()}});
+                {{"action", "profile"}, {"info", info}, {"peek", peek}});
 }
 
 Outcome<Json> profile(Services& services, const Fields& fields) {
@@ -92,7 +91,7 @@ Outcome<Json> top(Services& services, const Fields& fields) {
 OperationGroups Profiles::operations() const {
   static constexpr Operation list[] = {
       {cli_protocol::op::volume_profile, profile, Access::change, true},
-      {cli_protocol::op::volume_top, top, Access::read, true},
+      {cli_protocol::op::volume_top, top, Access::inspect, true},
   };
   return {list};
 }

@@ -123,7 +123,7 @@ Outcome<nlohmann::json> qos_status(Services& services, const Fields& fields) {
 OperationGroups Qos::operations() const {
   static constexpr Operation list[] = {
       {cli_protocol::op::volume_qos, change_qos, Access::change, true},
-      {cli_protocol::op::volume_qos_list, list_qos, Access::read, false},
+      {cli_protocol::op::volume_qos_list, list_qos, Access::inspect, false},
       {cli_protocol::op::volume_qos_status, qos_status, Access::inspect, false},
   };
   return {list};

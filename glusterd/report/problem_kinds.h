@@ -106,6 +106,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"certificate-invalid", "certificates", "certificates have expired or cannot be read", of_pool},
     {"grant-expiring", "certificates", "grants expire within 14 days, or have expired", of_volume},
     {"key-readable", "certificates", "other users than root can read keys", of_pool},
+    {"host-refused", "access", "volumes refuse hosts that could use them before the upgrade", of_volume},
     {"option-ignored", "options", "options of GlusterFS have no effect", of_volume},
     {"feature-inherited", "features", "snapshots or sessions of GlusterFS need attention", of_volume},
 };

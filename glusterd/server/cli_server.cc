@@ -50,17 +50,6 @@ bool only_reads(const Operation& operation, const Request& request) {
   return action != request.args.end() && *action == "info";
 }
 
-// Some forms of `volume profile info` and `volume top` leave the configuration alone, but clear a
-// brick's counters or write a test file to its disk.
-bool changes_bricks(const Request& request) {
-  if (request.op == cli_protocol::op::volume_profile)
-    return text_in(request.args, "info") == "clear";
-  if (request.op != cli_protocol::op::volume_top) return false;
-  const auto block_size = request.args.find("block_size");
-  return text_in(request.args, "what") == "clear" ||
-         (block_size != request.args.end() && *block_size != 0);
-}
-
 }  // namespace
 
 void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket) {
@@ -80,7 +69,7 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
             ? error_reply(
                   {.text = "the pool is secured; run the command as root on one of its nodes",
                    .op_errno = EACCES})
-        : request ? answer(*request, is_remote)
+        : request ? answer(*request, is_remote ? &transport.peer() : nullptr)
                   : error_reply({.text = request.error().detail});
     Result<Void> sent = frames.send(cli_protocol::encode(reply));
     if (!sent && sent.error() == Errno::fbig)
@@ -89,27 +78,29 @@ void CliServer::serve(Transport& transport, PendingConnections::TicketPtr ticket
   }
 }
 
-Reply CliServer::answer(const Request& typed, bool is_remote) {
+Reply CliServer::answer(const Request& typed, const PeerAddress* remote) {
   const Request request = with_stored_brick_names(services_.cluster.state(), typed);
   const Operation* operation = services_.find_operation(request.op);
   if (operation == nullptr) {
     const Reply reply = error_reply(
         {.text = fmt::format("{} is not supported by this version of glusterd yet", request.op),
          .op_errno = cli_protocol::op_errno::not_supported});
-    if (!is_remote) history_.record(request.command, reply);
+    if (remote == nullptr) history_.record(request.command, reply);
     return reply;
   }
   const bool is_read = only_reads(*operation, request);
-  const bool needs_root =
-      !is_read || operation->access == Access::inspect || changes_bricks(request);
-  if (is_remote && needs_root) return Reply{.op_ret = -1};
+  if (remote != nullptr && operation->access != Access::read)
+    return error_reply({.text =
+                            "run this command as root on a node of the pool, without "
+                            "--remote-host; others may run only 'volume list' and 'volume info'",
+                        .op_errno = EACCES});
   // An operation that has begun runs to completion, even if glusterd is asked to exit.
   const Shield shield;
   Reply reply;
   if (std::optional<Reply> answered = forward(services_, request)) {
     reply = *std::move(answered);
   } else {
-    reply = is_read ? run(*operation, request, is_remote) : execute(*operation, request);
+    reply = is_read ? run(*operation, request, remote) : execute(*operation, request);
   }
   name_rebalancing_nodes(services_, request, reply);
   post_command_event(services_.events, request, reply);
@@ -142,8 +133,9 @@ Reply CliServer::execute(const Operation& operation, const Request& request) {
   return reply;
 }
 
-Reply CliServer::run(const Operation& operation, const Request& request, bool is_remote) {
-  Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, is_remote));
+Reply CliServer::run(const Operation& operation, const Request& request,
+                     const PeerAddress* remote) {
+  Outcome<nlohmann::json> data = operation.handler(services_, Fields(request.args, remote));
   Reply reply = data ? success(*std::move(data)) : error_reply(data.error());
   if (reply.op_ret == 0) aggregate_peer_replies(services_, request, reply);
   return reply;

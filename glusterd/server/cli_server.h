@@ -16,9 +16,10 @@ class CliServer {
   /// Serves requests in order until the connection closes. `ticket` is released after the first
   /// request. Suspends.
   void serve(Transport& transport, PendingConnections::TicketPtr ticket);
-  /// Executes one request. `is_remote` means that it came over TCP or from a user other than root;
-  /// only operations with Access::read are allowed then. Suspends.
-  cli_protocol::Reply answer(const cli_protocol::Request& typed, bool is_remote);
+  /// Executes one request. `remote` is the caller if it came over TCP or is a user other than
+  /// root; only operations with Access::read are allowed then. Suspends.
+  cli_protocol::Reply answer(const cli_protocol::Request& typed,
+                             const PeerAddress* remote = nullptr);
   /// Executes a request from another node of the pool: a forwarded operation, this node's part of
   /// an operation, a remote brick operation, hooks or a rebalance job. Suspends.
   cli_protocol::Reply answer_node(const cli_protocol::Request& request);
@@ -27,7 +28,7 @@ class CliServer {
   Outcome<Void> check_quorum(const cli_protocol::Request& request) const;
   cli_protocol::Reply execute(const Operation& operation, const cli_protocol::Request& request);
   cli_protocol::Reply run(const Operation& operation, const cli_protocol::Request& request,
-                          bool is_remote = false);
+                          const PeerAddress* remote = nullptr);
 
   Services& services_;
   History& history_;

@@ -1,46 +1,63 @@
-// Lists the calls that a client's credential permits, and refuses the others.
+// Lists the calls that a client may make. Every other call is reserved for the nodes.
 #include "glusterd/server/guarded_program.h"
 
+#include "protocol/keys.h"
 #include "rpc/codec/reports.h"
 
 namespace ashlar::glusterd {
 
-bool GuardedProgram::is_within_grant(const IncomingCall& call, const std::string& volume) const {
+/// A port is no secret, and the process behind it admits its clients itself. The portmap program
+/// lets only root on this node register one.
+bool GuardedProgram::needs_no_volume(const IncomingCall& call) const {
+  return is_call(call, msg::programs::handshake, msg::handshake_ping) ||
+         is_call(call, msg::programs::portmap, msg::port_by_brick) ||
+         is_call(call, msg::programs::portmap, msg::sign_in) ||
+         is_call(call, msg::programs::portmap, msg::sign_out);
+}
+
+/// errors  badmsg: the arguments are malformed · perm: the call is not about one volume
+Result<std::string> GuardedProgram::volfile_id_of(const IncomingCall& call) const {
   XdrReader in(call.arguments());
-  const auto is_granted = [&](std::string_view volfile_id) {
-    return access_.volume_of(std::string(volfile_id)) == volume;
-  };
   if (is_call(call, msg::programs::handshake, msg::getspec)) {
-    const auto request = xdr::read<msg::GetspecRequest>(in);
-    return request && is_granted(request->key);
+    if (const auto request = xdr::read<msg::GetspecRequest>(in)) return request->key;
+  } else if (is_call(call, msg::programs::handshake, msg::get_volume_info)) {
+    if (const auto request = xdr::read<msg::GetInfoRequest>(in))
+      return std::string(request->dict.dict.get_text("volname").value_or(""));
+  } else if (is_call(call, msg::report_program, msg::post_reports)) {
+    if (const auto request = xdr::read<msg::ReportRequest>(in)) return request->volfile_id;
+  } else {
+    return fail(Errno::perm);
   }
-  if (is_call(call, msg::programs::handshake, msg::get_volume_info)) {
-    const auto request = xdr::read<msg::GetInfoRequest>(in);
-    return request && is_granted(request->dict.dict.get_text("volname").value_or(""));
-  }
-  if (is_call(call, msg::report_program, msg::post_reports)) {
-    const auto request = xdr::read<msg::ReportRequest>(in);
-    return request && is_granted(request->volfile_id);
-  }
-  // A port is no secret, and the process behind it checks the credential again.
-  return is_call(call, msg::programs::portmap, msg::port_by_brick) ||
-         is_call(call, msg::programs::handshake, msg::handshake_ping);
+  return fail(Errno::badmsg);
+}
+
+/// Suspends.
+Result<Void> GuardedProgram::admit(IncomingCall& call) {
+  TRY(const PoolAccess::Caller caller, access_.admit(call.connection().transport()));
+  if (caller.is_node || needs_no_volume(call)) return Void{};
+  TRY(const std::string volume,
+      volfile_id_of(call).transform([&](const auto& id) { return access_.volume_of(id); }));
+  if (!caller.volume) return hosts_.admit_client(call.connection().peer(), volume);
+  if (volume == *caller.volume) return Void{};
+  return fail(admission::other_volume, "glusterd", "its credential is for another volume");
 }
 
 void GuardedProgram::serve(IncomingCall& call) {
-  const Result<PoolAccess::Caller> caller = access_.admit(call.connection().transport());
-  if (caller && (!caller->volume || is_within_grant(call, *caller->volume)))
-    return inner_.serve(call);
-  const auto code =
-      static_cast<std::int32_t>(caller ? admission::other_volume : caller.error().code);
+  const Result<Void> admitted = admit(call);
+  if (admitted) return inner_.serve(call);
+  const Error& error = admitted.error();
+  const auto code = static_cast<std::int32_t>(error.code);
+  if (error == Errno::badmsg) return call.refuse(onc::AcceptStatus::garbage_arguments);
   if (is_call(call, msg::programs::portmap, msg::port_by_brick))
     return call.reply_message(msg::PortByBrickReply{.op_ret = -1, .op_errno = code});
   if (!is_call(call, msg::programs::handshake, msg::getspec))
     return call.refuse(onc::AcceptStatus::procedure_unavailable);
-  Log("management")
-      .warning("a client on {} gets no volfile: {}", call.connection().peer().host,
-               caller ? "its credential is for another volume" : caller.error().detail);
-  call.reply_message(msg::GetspecReply{.op_ret = -1, .op_errno = code});
+  msg::GetspecReply reply{.op_ret = -1, .op_errno = code};
+  if (error == Errno::acces) reply.xdata.dict.set_text(handshake_keys::refusal, error.detail);
+  if (admission::is_refusal(error.code))
+    Log("management")
+        .warning("a client on {} gets no volfile: {}", call.connection().peer().host, error.detail);
+  call.reply_message(reply);
 }
 
 }  // namespace ashlar::glusterd

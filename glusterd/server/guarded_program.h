@@ -1,7 +1,8 @@
-// GuardedProgram: passes on only the calls that PoolAccess admits. The listener wraps every RPC
-// program in one.
+// GuardedProgram: passes on only the calls that PoolAccess and HostAccess admit. The listener wraps
+// every RPC program in one.
 #pragma once
 
+#include "glusterd/services/host_access.h"
 #include "glusterd/services/pool_access.h"
 #include "rpc/connection.h"
 
@@ -10,8 +11,8 @@ namespace ashlar::glusterd {
 class GuardedProgram final : public Program {
  public:
   /// The arguments must outlive this object.
-  GuardedProgram(Program& inner, const PoolAccess& access)
-      : Program(inner.id(), inner.name()), inner_(inner), access_(access) {}
+  GuardedProgram(Program& inner, const PoolAccess& access, HostAccess& hosts)
+      : Program(inner.id(), inner.name()), inner_(inner), access_(access), hosts_(hosts) {}
 
   void serve(IncomingCall& call) override;
   bool is_ordered() const override { return inner_.is_ordered(); }
@@ -22,10 +23,13 @@ class GuardedProgram final : public Program {
   bool is_call(const IncomingCall& call, msg::ProgramId program, std::uint32_t procedure) const {
     return id() == program && call.procedure() == procedure;
   }
-  bool is_within_grant(const IncomingCall& call, const std::string& volume) const;
+  bool needs_no_volume(const IncomingCall& call) const;
+  Result<std::string> volfile_id_of(const IncomingCall& call) const;
+  Result<Void> admit(IncomingCall& call);
 
   Program& inner_;
   const PoolAccess& access_;
+  HostAccess& hosts_;
 };
 
 }  // namespace ashlar::glusterd

@@ -30,11 +30,12 @@ class ManagementListener {
 
   /// working_directory  the directory that may contain the file secure-access
   /// remote_max         the maximum number of concurrent network connections
-  ManagementListener(Lane& lane, PoolAccess& access, TransportOptions options,
+  ManagementListener(Lane& lane, PoolAccess& access, HostAccess& hosts, TransportOptions options,
                      std::string working_directory, std::size_t remote_max, ServeCli serve_cli,
                      ServeNode serve_node, ServeNode serve_provisioner)
       : lane_(lane),
         access_(access),
+        hosts_(hosts),
         options_(std::move(options)),
         remote_max_(remote_max),
         working_directory_(std::move(working_directory)),
@@ -43,7 +44,9 @@ class ManagementListener {
         serve_provisioner_(std::move(serve_provisioner)) {}
 
   /// Serves the program on all later connections. The program must outlive the listener.
-  void add(Program& program) { programs_.push_back(&guards_.emplace_back(program, access_)); }
+  void add(Program& program) {
+    programs_.push_back(&guards_.emplace_back(program, access_, hosts_));
+  }
   /// Suspends. errors  as listen_transport
   Result<Void> listen(const Endpoint& endpoint);
   /// Closes everything and waits for it. Suspends.
@@ -59,6 +62,7 @@ class ManagementListener {
 
   Lane& lane_;
   PoolAccess& access_;
+  HostAccess& hosts_;
   const TransportOptions options_;
   const std::size_t remote_max_;
   const std::string working_directory_;

@@ -156,7 +156,7 @@ Reply ProvisionerServer::answer(const Caller& caller, const Request& request) {
                                   cli_protocol::to_text(request.args));
   const Outcome<Void> permitted =
       authorize(services_.cluster.state(), caller.volume, caller.provisioner, request);
-  if (permitted) return cli_.answer(described, false);
+  if (permitted) return cli_.answer(described);
   Reply refusal = error_reply(permitted.error());
   history_.record(described.command, refusal);
   return refusal;

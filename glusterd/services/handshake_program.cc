@@ -113,7 +113,8 @@ Spec HandshakeProgram::volfile_for(Connection& connection, const std::string& ke
   // Other hosts may reach this node through a translation of the usual port.
   const bool needs_port =
       caller->is_root_here && settings_.listen_port != cli_protocol::management_port;
-  if (!spec || (!access_.credential() && !needs_port)) return spec;
+  const bool has_credential = access_.credential() != nullptr;
+  if (!spec || (!has_credential && !needs_port && !spec->contains("protocol/server"))) return spec;
   Result<Volfile> volfile = parse_volfile(*spec, key);
   if (!volfile) {
     Log("management").error("cannot serve a damaged volfile: {}", describe(volfile.error()));
@@ -121,6 +122,7 @@ Spec HandshakeProgram::volfile_for(Connection& connection, const std::string& ke
   }
   if (needs_port) set_management_port(*volfile, settings_.listen_port);
   access_.equip(*volfile, access_.volume_of(key), *caller);
+  hosts_.equip(*volfile, access_.volume_of(key));
   return print_volfile(*volfile);
 }
 
@@ -135,17 +137,18 @@ std::set<std::string> HandshakeProgram::plain_snapshot_clients() const {
   return clients;
 }
 
-std::set<std::string> HandshakeProgram::clients_with_key(const std::string& node_key,
-                                                         bool is_own_key) const {
+std::set<std::string> HandshakeProgram::clients_of(const LeavingNode& node) const {
   std::set<std::string> clients;
   for (const auto& [connection, watched] : watching_) {
     const PeerAddress& peer = connection->peer();
     const std::string shown = credential_key_of(connection->transport());
-    if (shown.empty() ? !is_own_key || !peer.is_privileged : shown != node_key) continue;
+    const bool is_there =
+        peer.is_privileged ? node.is_this_node : std::ranges::contains(node.addresses, peer.host);
+    if (shown.empty() ? !is_there : shown != node.key) continue;
     for (const auto& [key, subject] : watched) {
       const Result<VolfileId> id = parse_volfile_id(key);
       const VolumeRecord* record = cluster_.state().find(subject.volume);
-      if (!id || record == nullptr ||
+      if (!id || record == nullptr || std::ranges::contains(node.kept_volumes, subject.volume) ||
           (id->kind != VolfileKind::client && id->kind != VolfileKind::brick))
         continue;
       // The snapshot daemon of every node is a client of the snapshots.

@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "glusterd/services/host_access.h"
 #include "glusterd/services/pool_access.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"
@@ -19,11 +20,13 @@ using Spec = std::expected<std::string, std::int32_t>;
 
 class HandshakeProgram final : public Program {
  public:
-  HandshakeProgram(const Settings& settings, const Cluster& cluster, PoolAccess& access)
+  HandshakeProgram(const Settings& settings, const Cluster& cluster, PoolAccess& access,
+                   const HostAccess& hosts)
       : Program(msg::programs::handshake, "GlusterFS Handshake"),
         settings_(settings),
         cluster_(cluster),
-        access_(access) {}
+        access_(access),
+        hosts_(hosts) {}
 
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { watching_.erase(&connection); }
@@ -47,10 +50,14 @@ class HandshakeProgram final : public Program {
   void ask_for_statedump(const std::string& address, std::uint32_t pid);
   /// Describes the clients that have mounted a snapshot without a credential.
   std::set<std::string> plain_snapshot_clients() const;
-  /// Describes the volumes and snapshots that clients use with the credential of the node that has
-  /// this key.
-  /// is_own_key  it is this node, whose root gets that credential with the volfile
-  std::set<std::string> clients_with_key(const std::string& node_key, bool is_own_key) const;
+  struct LeavingNode {
+    std::string key;
+    bool is_this_node = false;  ///< Its root gets the node's rights with the volfile.
+    std::vector<std::string> addresses;
+    std::vector<std::string> kept_volumes;  ///< They will admit its clients afterwards too.
+  };
+  /// Describes the volumes and snapshots that clients use with the rights of that node.
+  std::set<std::string> clients_of(const LeavingNode& node) const;
 
  private:
   /// What a requested volfile depends on, besides the pool's options and peers.
@@ -70,6 +77,7 @@ class HandshakeProgram final : public Program {
   const Settings& settings_;
   const Cluster& cluster_;
   PoolAccess& access_;
+  const HostAccess& hosts_;
   std::map<VolfileKind, Generator> generators_;
   std::map<Connection*, std::map<std::string, Subject>> watching_;  // by the key of the request
 };

@@ -25,9 +25,6 @@ class PortmapProgram final : public Program {
 
   void serve(IncomingCall& call) override;
   void connection_ended(Connection& connection) override { portmap_.connection_lost(&connection); }
-  bool is_unprivileged(std::uint32_t procedure) const override {
-    return procedure == msg::port_by_brick;
-  }
   /// For the next two seconds, makes a query for a brick that has never signed in wait for that
   /// brick. Clients learn of new bricks before these listen, and a GlusterFS client retries only
   /// after three seconds, when files may already have migrated to the new brick.

@@ -20,6 +20,7 @@
 #include "glusterd/state/snapshot_options.h"
 #include "glusterd/state/snapshot_retention.h"
 #include "protocol/snapshot.h"
+#include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
 namespace {
@@ -176,6 +177,7 @@ Outcome<Void> SnapshotCaptures::finish(const Snapshot& snapshot) {
     const Volume clone = volume_of_copies(cluster_.state(), snapshot);
     for (const Brick& brick : clone.bricks) TRY_VOID(blame_if_stale(bricks_, source, clone, brick));
     CloneSettings settings = clone_settings(cluster_.state(), source);
+    settings.options.insert_range(unstored_access_options(clone));
     if (!settings.dropped.empty())
       jobs_[snapshot.id].progress.warnings.push_back(
           fmt::format("the clone does not have these options of volume {}: {}",

@@ -98,7 +98,7 @@ OperationGroups Spares::operations() const {
   static constexpr Operation list[] = {
       {cli_protocol::op::volume_add_spare, add_spare, Access::change, true},
       {cli_protocol::op::volume_remove_spare, remove_spare, Access::change, true},
-      {cli_protocol::op::volume_list_spares, list_spares, Access::read, false},
+      {cli_protocol::op::volume_list_spares, list_spares, Access::inspect, false},
       {cli_protocol::op::volume_use_spare, use_spare, Access::change, true},
       {cli_protocol::op::volume_spare_node, answer_spare_question, Access::inspect, false},
   };

@@ -147,13 +147,16 @@ constexpr std::string_view reset_done = "reset volume successful";
 constexpr std::string_view protected_left =
     "All unprotected fields were reset. To reset the protected fields, use 'force'.";
 
-std::string reset_every_option(VolumeRecord& record, bool force) {
+std::string reset_every_option(VolumeRecord& record, const ResetOptions& command) {
+  const bool force = command.force;
   bool has_protected = false;
   for (const std::string& key : std::vector(record.option_order)) {
     const VolumeOption* option = is_user_key(key) ? nullptr : find_option(key);
     const bool is_quota = option != nullptr && option->is_never_reset;
     const bool is_protected = option != nullptr && option->reset_needs_force;
-    if (option != nullptr && option->is_kept_by_reset) continue;
+    if (option != nullptr &&
+        (option->is_kept_by_reset || (option->guards_data && command.keeps_guards)))
+      continue;
     if (is_quota || (is_protected && !force)) {
       has_protected = has_protected || !is_quota || is_on(record.volume.options[key]);
       continue;
@@ -211,7 +214,7 @@ Outcome<Change> apply_command(ClusterState& state, const ResetOptions& command) 
   const VolumeRecord before = *record;
   Change change{.volumes = {command.volume}, .message = std::string(reset_done)};
   if (command.key.empty()) {
-    change.message = reset_every_option(*record, command.force);
+    change.message = reset_every_option(*record, command);
   } else if (is_user_key(command.key) && record->volume.options.contains(command.key)) {
     drop_option(*record, command.key);
   } else {

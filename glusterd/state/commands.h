@@ -52,11 +52,13 @@ struct SetOptions {
   std::vector<std::pair<std::string, std::string>> options;
 };
 
-/// key  empty: every option
+/// key           empty: every option
+/// keeps_guards  a reset of every option keeps those that control access or protect files
 struct ResetOptions {
   std::string volume;
   std::string key;
   bool force = false;
+  bool keeps_guards = false;
 };
 
 /// Adds whole subvolumes, or, with a higher replica count, adds replicas to every replica set.

@@ -15,6 +15,7 @@ namespace {
 constexpr std::size_t oldest_commands = 55;
 static_assert(std::same_as<std::variant_alternative_t<oldest_commands - 1, Command>, RemoveGrant>,
               "add a new command at the end of Command");
+constexpr std::uint32_t guarding_reset_version = 8;
 
 std::uint32_t version_of_option(const std::string& key) {
   const VolumeOption* option = find_option(key);
@@ -25,7 +26,8 @@ std::uint32_t version_of_option(const std::string& key) {
 
 // A new command needs the newest version, so it is safe by default.
 std::uint32_t required_pool_version(const Command& command) {
-  if (const auto* reset = std::get_if<ResetOptions>(&command)) return version_of_option(reset->key);
+  if (const auto* reset = std::get_if<ResetOptions>(&command))
+    return reset->keeps_guards ? guarding_reset_version : version_of_option(reset->key);
   std::uint32_t version = command.index() < oldest_commands ? pool_version_min : pool_version_max;
   if (const auto* set = std::get_if<SetOptions>(&command))
     for (const auto& [key, value] : set->options)

@@ -147,7 +147,7 @@ ASHLAR_COMMAND(FinishSnapshotBricks, "finish-snapshot-bricks", id, bricks, is_he
 ASHLAR_COMMAND(ConfigureSnapshots, "configure-snapshots", volume, settings)
 ASHLAR_COMMAND(ScheduleSnapshots, "schedule-snapshots", volume, schedule)
 ASHLAR_COMMAND(SetOptions, "set-options", volume, options)
-ASHLAR_COMMAND(ResetOptions, "reset-options", volume, key, force)
+ASHLAR_COMMAND(ResetOptions, "reset-options", volume, key, force, keeps_guards)
 ASHLAR_COMMAND(ProfileVolume, "profile-volume", volume, start)
 ASHLAR_COMMAND(SwitchGranularHeal, "switch-granular-heal", volume, is_on)
 ASHLAR_COMMAND(SetBitrot, "set-bitrot", volume, verb, value)

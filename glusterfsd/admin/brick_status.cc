@@ -74,6 +74,7 @@ Result<Json> admission_json(Graph& graph) {
                        {"proof", one.proof},
                        {"has_password", one.has_password}});
   return Json{{"rules", server->rules().encode()},
+              {"volume_version", server->volume_version()},
               {"clients", clients},
               {previous_release::sign_of_brick_process, true}};
 }
@@ -101,6 +102,16 @@ Json refused_clients_json(Graph& graph) {
                          {"reason", one.reason},
                          {"is_misdirected", one.cause == RefusedClient::Cause::wrong_brick}});
   return Json{{"clients", std::move(clients)}};
+}
+
+Json refused_hosts_json(Graph& graph) {
+  using Cause = RefusedClient::Cause;
+  Json hosts = Json::array();
+  if (const auto* server = dynamic_cast<const RefusalSource*>(&graph.top()))
+    for (const RefusedClient& one : server->refused_hosts())
+      if (one.cause != Cause::rejected_host)
+        hosts.push_back({{"host", one.host}, {"is_listed", one.cause == Cause::unprivileged_port}});
+  return Json{{"hosts", std::move(hosts)}};
 }
 
 Json memory_json() {
@@ -175,6 +186,7 @@ Result<Json> brick_status(Graph& graph, const std::string& what) {
   if (what == "admission") return admission_json(graph);
   if (what == "name-records") return older_clients_json(graph);
   if (what == "refused-clients") return refused_clients_json(graph);
+  if (what == "refused-hosts") return refused_hosts_json(graph);
   if (what == "removal") return removal_json(graph);
   if (what == "mem") return Json{{"mem", memory_json()}};
   if (what == "inode") return Json{{"inode_tables", inode_tables_json(graph)}};

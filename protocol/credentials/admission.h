@@ -18,6 +18,8 @@ inline constexpr const char* credential_option = "credential";
 inline constexpr const char* rules_option = "admission";
 /// An option of protocol/server: the volume is read-only, so no grant may write.
 inline constexpr const char* read_only_option = "admission-read-only";
+/// An option of protocol/server: the volume whose options decide which hosts it admits.
+inline constexpr const char* volume_option = "admission-volume";
 
 inline constexpr const char* default_directory = "/etc/glusterfs/credentials";
 /// The credential of a node whose glusterd has the usual working directory.
@@ -85,6 +87,8 @@ class Enforcer {
 
   virtual ~Enforcer();
   virtual const Rules& rules() const = 0;
+  /// The version of the volume whose options it enforces; 0 if it is not known.
+  virtual std::uint64_t volume_version() const = 0;
   virtual std::vector<Visitor> visitors() const = 0;
 };
 

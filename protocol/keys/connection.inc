@@ -58,6 +58,8 @@ ASHLAR_KEY(missing_file, key, "ashlar.file-is-missing", flag, process, neutral)
 ASHLAR_KEY(getspec_keys, other_servers, "cluster.brick-vol-servers", text, reply, neutral)
 /// With the value 1: the volume is started, so bricks that do not answer may be about to.
 ASHLAR_KEY(getspec_keys, is_started, "ashlar.is-started", flag, reply, neutral)
+/// In the reply to SETVOLUME or GETSPEC: why the volume does not admit this host, and the remedy.
+ASHLAR_KEY(handshake_keys, refusal, "ashlar.refusal", text, reply, neutral)
 
 // --- The caller of a request ---------------------------------------------------------------------
 

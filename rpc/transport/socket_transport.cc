@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/runtime/real_lane.h"
+#include "rpc/transport/local_ports.h"
 #include "rpc/transport/own_names.h"
 #include "rpc/transport/peer_user.h"
 #include "rpc/transport/shared_port.h"
@@ -118,75 +119,49 @@ class SocketListener final : public Listener {
   const ino_t file_inode_;
 };
 
-/// Ports that the administrator keeps from automatic use.
-std::vector<std::pair<int, int>> reserved_ports() {
-  std::vector<std::pair<int, int>> ranges;
-  std::ifstream file("/proc/sys/net/ipv4/ip_local_reserved_ports");
-  for (std::string part; std::getline(file, part, ',');) {
-    const std::size_t dash = part.find('-');
-    const int low = std::atoi(part.c_str());
-    const int high = dash == std::string::npos ? low : std::atoi(part.c_str() + dash + 1);
-    if (low > 0) ranges.emplace_back(low, high);
-  }
-  return ranges;
-}
-
-/// Binds to a free port below the rule's limit; if none is free, the system picks one. Returns
-/// whether it has bound the socket.
-bool bind_local_port(Lane& lane, const Descriptor& socket, SocketAddress address,
-                     TransportOptions::LocalPort rule) {
-  if (rule == TransportOptions::LocalPort::any) return false;
-  const auto reserved = reserved_ports();
-  const bool is_privileged = rule == TransportOptions::LocalPort::privileged;
-  const int limit = is_privileged ? 1024 : 49152;
-  // Services rarely listen at the ports from 32768 on, so those come first, in a random order.
-  // Their number is a power of two, so any odd step reaches all of them.
-  const int shuffled = is_privileged ? 1 : limit - 32768;
-  const auto draw = [&] {
-    return static_cast<int>(lane.random() % static_cast<unsigned>(shuffled));
-  };
-  const int first = draw(), step = draw() | 1;
-  for (int tried = 0; tried < limit - 1; ++tried) {
-    const int port = limit - 1 - (tried < shuffled ? (first + tried * step) % shuffled : tried);
-    if (std::ranges::any_of(reserved, [&](auto r) { return r.first <= port && port <= r.second; }))
-      continue;
-    address.set_port(static_cast<std::uint16_t>(port));
-    if (::bind(socket.get(), address.get(), address.size) == 0) return true;
-    if (errno != EADDRINUSE) break;
-  }
-  return false;
-}
-
 /// Binds an outgoing socket to the first of `sources` that has its family, if there is one.
-Errno bind_source(Lane& lane, const Descriptor& socket, int family,
-                  const std::vector<SocketAddress>& sources, TransportOptions::LocalPort rule) {
+Errno bind_source(const Descriptor& socket, int family, const std::vector<SocketAddress>& sources,
+                  LocalPorts& ports) {
   if (family == AF_UNIX) return Errno::ok;
   for (const SocketAddress& source : sources) {
     if (source.storage.ss_family != family) continue;
-    if (bind_local_port(lane, socket, source, rule)) return Errno::ok;
+    if (ports.bind_next(socket, source)) return Errno::ok;
     set_option(socket, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1);
     return ::bind(socket.get(), source.get(), source.size) == 0 ? Errno::ok : last_errno();
   }
   SocketAddress any;
   any.storage.ss_family = static_cast<sa_family_t>(family);
   any.size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  bind_local_port(lane, socket, any, rule);
+  ports.bind_next(socket, any);
   return Errno::ok;
+}
+
+/// Returns a socket that is connected, or is connecting.
+Result<Descriptor> begin_connecting(Lane& lane, const Endpoint& endpoint,
+                                    const SocketAddress& address,
+                                    const std::vector<SocketAddress>& sources,
+                                    const TransportOptions& options) {
+  const int family = address.storage.ss_family;
+  for (LocalPorts ports(lane, options.local_port);;) {
+    Descriptor socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!socket) return socket_failed(last_errno(), "make a socket for", endpoint);
+    tune(socket, family, options);
+    if (const Errno code = bind_source(socket, family, sources, ports); code != Errno::ok)
+      return socket_failed(code, "bind the socket for", endpoint);
+    if (::connect(socket.get(), address.get(), address.size) == 0 || errno == EINPROGRESS)
+      return socket;
+    // Another connection from a shared port has this destination.
+    if (errno != EADDRNOTAVAIL || !ports.has_shared_port())
+      return socket_failed(last_errno(), "connect to", endpoint);
+  }
 }
 
 Result<std::unique_ptr<Transport>> connect_one(RealLane& lane, const Endpoint& endpoint,
                                                const SocketAddress& address,
                                                const std::vector<SocketAddress>& sources,
                                                const TransportOptions& options) {
-  const int family = address.storage.ss_family;
-  Descriptor socket(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!socket) return socket_failed(last_errno(), "make a socket for", endpoint);
-  tune(socket, family, options);
-  if (const Errno code = bind_source(lane, socket, family, sources, options.local_port);
-      code != Errno::ok)
-    return socket_failed(code, "bind the socket for", endpoint);
-  if (::connect(socket.get(), address.get(), address.size) != 0) {
-    if (errno != EINPROGRESS) return socket_failed(last_errno(), "connect to", endpoint);
+  TRY(Descriptor socket, begin_connecting(lane, endpoint, address, sources, options));
+  if (SocketAddress at_once; ::getpeername(socket.get(), at_once.get(), &at_once.size) != 0) {
     FdWatch watch(lane, socket.get());
     const Nanos deadline = lane.now() + options.connect_timeout;
     for (;;) {

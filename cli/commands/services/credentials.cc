@@ -1,4 +1,4 @@
-// The commands pool secure, volume authorize, volume revoke and volume grants.
+// The commands pool secure, and volume allow, disallow, authorize, revoke and grants.
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -30,6 +30,13 @@ Parsed parse_pool_secure(Session& session, Args args) {
     return std::unexpected(
         Refusal::failure("pool secure off: failed: not confirmed; answer y, or use --mode=script"));
   return request(op::pool_secure_off);
+}
+
+template <const std::string_view& Operation>
+Parsed parse_hosts(Session&, Args args) {
+  if (args.size() < 2) return std::unexpected(Refusal::usage());
+  return request(Operation, {{"volname", args[0]},
+                             {"hosts", std::vector<std::string>(args.begin() + 1, args.end())}});
 }
 
 /// Returns seconds since 1970. A date lasts until the end of that day.
@@ -88,7 +95,9 @@ Parsed parse_grants(Session&, Args args) {
 Output with_access_notes(const Exchange& exchange, Output output) {
   output = with_reply_warning(exchange, std::move(output));
   if (!exchange.xml && !exchange.reply.data.value("is_secured", true))
-    output.err += "Note: clients need no credential until you run 'gluster pool secure'.\n";
+    output.err +=
+        "Note: hosts that auth.allow names need no credential until you run 'gluster pool "
+        "secure'.\n";
   return output;
 }
 
@@ -154,6 +163,11 @@ Output show_authorize(const Exchange& exchange) {
   return output;
 }
 
+Output show_allow(const Exchange& exchange) {
+  return show_access_change(
+      exchange, exchange.request.op == op::volume_allow ? "volume allow" : "volume disallow");
+}
+
 Output show_revoke(const Exchange& exchange) {
   return show_access_change(exchange, "volume revoke");
 }
@@ -185,6 +199,14 @@ std::span<const Command> credential_commands() {
        .parse = parse_pool_secure,
        .show = show_pool_secure,
        .timeout_s = 600},
+      {.words = "volume allow",
+       .usage = pattern::volume_allow,
+       .parse = parse_hosts<op::volume_allow>,
+       .show = show_allow},
+      {.words = "volume disallow",
+       .usage = pattern::volume_disallow,
+       .parse = parse_hosts<op::volume_disallow>,
+       .show = show_allow},
       {.words = "volume authorize",
        .usage = pattern::volume_authorize,
        .parse = parse_authorize,

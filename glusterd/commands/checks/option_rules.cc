@@ -16,6 +16,7 @@
 
 #include "core/lane.h"
 #include "glusterd/events/http_client.h"
+#include "protocol/access/address_list.h"
 #include "protocol/s3/bucket_name.h"
 #include "rpc/transport/transport.h"
 #include "volfiles/option_input.h"
@@ -105,6 +106,10 @@ std::string_view expected_instead(const VolumeOption& option, const std::string&
                   "a lowercase domain name, such as s3.example.org");
   if (key == "s3.public-buckets")
     return unless(has_only(value, ',', s3::is_bucket_name), "bucket names, separated by commas");
+  if ((key == "auth.allow" && address_list::has_misplaced_keyword(value)) ||
+      (key == "auth.reject" &&
+       (address_list::has_keyword(value) || address_list::has_misplaced_keyword(value))))
+    return "the word pool only as an entry of its own in auth.allow";
   if (key == "auth.allow" || key == "auth.reject")
     return unless(!has_empty_label(value), "host names and addresses without empty parts");
   return {};

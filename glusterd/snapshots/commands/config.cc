@@ -91,9 +91,9 @@ Outcome<Json> set_schedule(Services& services, const Fields& fields) {
 std::span<const Operation> snapshot_config_operations() {
   namespace op = cli_protocol::op;
   static constexpr Operation operations[] = {
-      {op::snapshot_config, get_snapshot_config, Access::read, false},
+      {op::snapshot_config, get_snapshot_config, Access::inspect, false},
       {op::snapshot_set_config, set_snapshot_config, Access::change, true},
-      {op::snapshot_schedules, list_schedules, Access::read, false},
+      {op::snapshot_schedules, list_schedules, Access::inspect, false},
       {op::snapshot_set_schedule, set_schedule, Access::change, true},
   };
   return operations;

@@ -93,8 +93,8 @@ Json snapshot_json(const ClusterState& state, const SelectedSnapshot& snapshot) 
 
 std::span<const Operation> snapshot_view_operations() {
   static constexpr Operation operations[] = {
-      {cli_protocol::op::snapshot_list, list_snapshots<false>, Access::read, false},
-      {cli_protocol::op::snapshot_status, list_snapshots<true>, Access::read, false},
+      {cli_protocol::op::snapshot_list, list_snapshots<false>, Access::inspect, false},
+      {cli_protocol::op::snapshot_status, list_snapshots<true>, Access::inspect, false},
   };
   return operations;
 }

@@ -69,9 +69,10 @@ class Operations : public testing::Test {
   }
 
   Reply ask(std::string_view name, Json args = Json::object(), bool is_remote = false) {
+    const PeerAddress stranger{.host = "192.0.2.7", .port = 40000};
     return parts_->server.answer(
         {.op = std::string(name), .args = std::move(args), .command = std::string(name)},
-        is_remote);
+        is_remote ? &stranger : nullptr);
   }
   std::string error(std::string_view name, Json args = Json::object()) {
     const Reply reply = ask(name, std::move(args));

@@ -27,7 +27,6 @@ class Counter final : public Program {
     out.u32(calls);
     call.reply(std::move(out));
   }
-  bool is_unprivileged(std::uint32_t procedure) const override { return procedure == 9; }
   std::uint32_t calls = 0;
   Call caller;
 };
@@ -183,17 +182,6 @@ TEST_P(HostilePeerTest, MalformedCredentialsAreAnAuthenticationError) {
     peer.expect_reply({reply_type, 0, 0, 0, 0, 1});
   });
   EXPECT_EQ(counter.caller.groups, (std::vector<std::uint32_t>{1, 2}));
-}
-
-TEST_P(HostilePeerTest, PortsThatAnyUserCanHaveAreRefusedWhereAPrivilegedOneIsNeeded) {
-  with({.needs_privileged_port = true}, [&] {
-    RawPeer peer(lane);
-    peer.send(call_of(onc::Flavor::none, {}));
-    peer.expect_reply({reply_type, denied, auth_error});
-    peer.send(call_of(onc::Flavor::none, {}, 9));
-    peer.expect_reply({reply_type, 0, 0, 0, 0, 1});
-  });
-  EXPECT_EQ(counter.calls, 1u);
 }
 
 TEST_P(HostilePeerTest, RepliesThatNobodyWaitsForAreIgnored) {

@@ -4,6 +4,7 @@
 
 #include "core/graph/graph_walk.h"
 #include "core/process.h"
+#include "core/text/name_text.h"
 #include "protocol/brick/brick_id.h"
 #include "protocol/cluster/generation.h"
 #include "protocol/peer_level.h"
@@ -18,6 +19,8 @@ constexpr std::int64_t op_version = 100000;  // of GlusterFS 10
 constexpr std::string_view client_version = "10.3";
 /// The origin of the error for a brick that answers, but must not be used.
 constexpr std::string_view unfit_brick = "handshake";
+/// The origin of a refusal whose text has the remedy.
+constexpr std::string_view refusing_volume = "brick";
 constexpr Nanos handshake_time = std::chrono::seconds(lag::default_ping_timeout_s);
 constexpr Nanos default_reconnect_wait = std::chrono::seconds(42);
 
@@ -381,6 +384,8 @@ Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
     if (dict.contains(handshake_keys::is_misplaced)) return fail(Errno::inval, "volfile", text);
     const auto code = static_cast<Errno>(reply.op_errno);
     if (admission::is_refusal(code)) return std::unexpected(refused(code));
+    if (const auto reason = dict.get_text(handshake_keys::refusal))
+      return fail(Errno::acces, refusing_volume, name_text::for_terminal(*reason));
     if (code == Errno::nxio) return fail(code, unfit_brick, text);
     return raise(code == Errno::ok ? Errno::proto : code, "SETVOLUME was refused: " + text);
   }
@@ -475,7 +480,8 @@ bool ProtocolClient::attempt_failed(const Error& error) {
     reported_down_ = true;
     log_.error("{}", describe(error));
     const char* remedy =
-        error == Errno::acces
+        error.origin == refusing_volume ? ""
+        : error == Errno::acces
             ? "; see auth.allow and auth.reject of the volume, and with TLS auth.ssl-allow"
             : "; mount the whole volume and make that directory first";
     notify_parents(AuthFailed{.reason = error.detail + remedy});

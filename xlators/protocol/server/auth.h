@@ -1,13 +1,13 @@
 // Decides which clients a brick accepts (docs/internals/wire-protocol.md).
 #pragma once
 
-#include <functional>
 #include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "core/options.h"
+#include "protocol/access/address_list.h"
 
 namespace ashlar {
 class Connection;
@@ -30,15 +30,23 @@ struct Applicant {
 /// Returns what the connection itself shows about its peer.
 Applicant applicant_on(Connection& connection);
 
-/// The path with one slash before each name and no other, so that a directory has one spelling.
-std::string normal_path(std::string_view path);
+/// needs_privileged_port  counts as dont_care: the address would admit root on that host
+enum class Verdict { dont_care, accept, reject, needs_privileged_port };
 
-enum class Verdict { dont_care, accept, reject };
+/// What the auth options say about a client.
+struct Authorization {
+  bool is_allowed = false;
+  /// It has no value if a wrong password or certificate has refused the client.
+  std::optional<Verdict> address = {};
+};
 
-/// True when the name has the address; may suspend.
-using NameCheck = std::function<bool(const std::string& name, const std::string& address)>;
+using address_list::NameCheck;
 
-/// The verdict of the address lists auth.addr.BRICK.allow and .reject.
+/// Whether the address list auth.addr.BRICK.reject matches.
+bool is_rejected(const OptionMap& options, std::string_view brick, const Applicant& applicant,
+                 const NameCheck& has_address);
+/// The verdict of that list and of auth.addr.BRICK.allow. Any user can have an unprivileged port,
+/// so the address alone admits nobody from one, unless `insecure_ports_allowed` is set.
 Verdict judge_address(const OptionMap& options, std::string_view brick, const Applicant& applicant,
                       bool insecure_ports_allowed, const NameCheck& has_address);
 /// The verdict of user name and password.
@@ -51,10 +59,8 @@ Verdict judge_certificate(const OptionMap& options, std::string_view brick,
 /// Any rejection refuses; otherwise one acceptance is needed.
 bool is_let_in(std::initializer_list<Verdict> verdicts);
 
-/// Whether `address` matches one list entry: "*", an address, a pattern, a CIDR range or a host
-/// name. A leading "!" negates the entry.
-bool entry_matches(std::string_view entry, const std::string& address,
-                   const NameCheck& has_address);
+/// Whether the options that these functions and their callers read are the same in both maps.
+bool have_same_auth(const OptionMap& one, const OptionMap& other);
 
 /// The NameCheck that asks the resolver, in the pool. Suspends.
 bool resolves_to(const std::string& name, const std::string& address);

@@ -6,6 +6,7 @@
 #include "core/process.h"
 #include "core/reports/report.h"
 #include "core/runtime/reached.h"
+#include "protocol/access/refusals.h"
 #include "protocol/brick/brick_id.h"
 #include "protocol/peer_level.h"
 #include "xlators/protocol/server/server.h"
@@ -41,7 +42,7 @@ void read_lag_keys(const Dict& request, Connection& connection, Session& session
 
 /// Copies what a client says about itself.
 void read_description(const Dict& dict, Session& session) {
-  session.subdir_path = normal_path(text(dict, "subdir-mount"));
+  session.subdir_path = address_list::normal_path(text(dict, "subdir-mount"));
   session.username = text(dict, "username");
   session.password = text(dict, "password");
   session.process_name = text(dict, "process-name");
@@ -99,7 +100,7 @@ msg::SetvolumeReply Server::set_volume(Connection& connection, const Dict& dict)
   if (Result<Void> greeted = greet(connection, dict, answer); !greeted) {
     const Error& error = greeted.error();
     // These have been logged, and every client retries until their cause is gone.
-    if (!answer.contains(lag::is_stalled) &&
+    if (!answer.contains(lag::is_stalled) && !answer.contains(handshake_keys::refusal) &&
         !refusals_.has(identity_of(text(dict, "process-uuid")), error))
       log_.warning("client {} from {} is not accepted: {}", text(dict, "process-uuid"),
                    connection.peer().text, describe(error));
@@ -156,11 +157,15 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   read_description(dict, *session);
   read_lag_keys(dict, connection, *session);
   const OptionMap judged_by = raw_options_;
-  const bool is_allowed = authorize(connection, *session, auth_name(*brick));
+  const Authorization authorization = authorize(connection, *session, auth_name(*brick));
   session->may_change_locked_objects = is_exempt_from_object_lock(*session, dict);
-  if (const Result<Void> admitted = admit(connection, *session); !admitted || !is_allowed) {
+  if (const Result<Void> admitted = admit(connection, *session);
+      !admitted || !authorization.is_allowed) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
-    return admitted ? raise(Errno::acces, "Authentication failed") : admitted;
+    if (!admitted) return admitted;
+    if (const std::string reason = refuse_host(connection, authorization); !reason.empty())
+      answer.set_text(handshake_keys::refusal, reason);
+    return raise(Errno::acces, "Authentication failed");
   }
   TRY_VOID(check_release(connection, dict, *session));
   TRY_VOID(await_new_replicas(dict));
@@ -292,7 +297,8 @@ Result<Void> Server::fence_predecessors(const Session& successor) {
   return raise(Errno::again, "requests of the mount's previous client are still at work");
 }
 
-bool Server::authorize(Connection& connection, Session& session, std::string_view brick) const {
+Authorization Server::authorize(Connection& connection, Session& session,
+                                std::string_view brick) const {
   Applicant applicant = applicant_on(connection);
   applicant.subdir = session.subdir_path;
   // The volume's password adds nothing to a grant.
@@ -307,9 +313,33 @@ bool Server::authorize(Connection& connection, Session& session, std::string_vie
   const auto users = raw_options_.find("auth.login." + std::string(brick) + ".allow");
   session.can_be_trusted = users != raw_options_.end() && !users->second.empty();
   // This comes last, because the session can end while a name is resolved.
+  if (login == Verdict::reject || certificate == Verdict::reject) return {};
   const Verdict address =
-      judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to);
-  return is_let_in({address, login, certificate});
+      !is_let_in({login, certificate})
+          ? judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to)
+      : is_rejected(raw_options_, brick, applicant, resolves_to) ? Verdict::reject
+                                                                 : Verdict::dont_care;
+  return {.is_allowed = is_let_in({address, login, certificate}), .address = address};
+}
+
+/// Logs and remembers why the address does not admit the client, and returns that reason. It is
+/// empty if something else has refused the client, or if glusterd has not written the volfile.
+std::string Server::refuse_host(const Connection& connection, const Authorization& refused) {
+  using Cause = RefusedClient::Cause;
+  const std::string &host = connection.peer().host, &volume = options_.volume_name;
+  if (!refused.address || volume.empty()) return "";
+  RefusedClient client{.cause = Cause::unlisted_host,
+                       .reason = refusals::of_unlisted_host(volume, host),
+                       .host = host};
+  if (refused.address == Verdict::reject) {
+    client.cause = Cause::rejected_host;
+    client.reason = refusals::of_rejected_host(volume, host);
+  } else if (refused.address == Verdict::needs_privileged_port) {
+    client.cause = Cause::unprivileged_port;
+    client.reason = refusals::of_unprivileged_port(volume, host);
+  }
+  if (refused_hosts_.record(host, client, lane().now())) log_.warning("{}", client.reason);
+  return client.reason;
 }
 
 /// Unlike a client, a brick must have the volume's credentials. May suspend.
@@ -320,8 +350,7 @@ bool Server::is_brick_of_volume(const Applicant& applicant) const {
          judge_login(raw_options_, brick, applicant, true) == Verdict::accept &&
          (is_node(applicant) ||
           judge_certificate(raw_options_, brick, applicant) != Verdict::reject) &&
-         judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to) !=
-             Verdict::reject;
+         !is_rejected(raw_options_, brick, applicant, resolves_to);
 }
 
 /// The bricks of a volume often have one path, so an address that leads to the wrong server would

@@ -46,6 +46,7 @@ struct Options {
   std::string partner, partner_name, pair_id;
   Seconds partner_timeout{lag::default_ping_timeout_s};
   std::string generation;
+  std::string volume_name;
   std::string brick_id;
   std::string place;
   std::string replicas;
@@ -123,6 +124,8 @@ struct Options {
       key(admission::read_only_option, &Options::are_grants_read_only,
           "Set by glusterd: no client with a credential may write"),
       key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
+      key(admission::volume_option, &Options::volume_name,
+          "Set by glusterd: the volume that the remedy of a refusal names"),
       key("ashlar.brick-id", &Options::brick_id, "The ID that a connection must be meant for"),
       key("ashlar.place", &Options::place,
           "The translators that a client must have above the brick"),

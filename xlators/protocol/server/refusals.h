@@ -1,7 +1,6 @@
 // The clients that a brick has refused recently, for `gluster health`.
 #pragma once
 
-#include <chrono>
 #include <map>
 #include <string>
 #include <vector>
@@ -12,17 +11,19 @@
 
 namespace ashlar::server {
 
-/// A client retries for as long as it runs, so an entry expires soon after its last attempt. The
-/// key of an entry is Session::identity. No method suspends.
+/// No method suspends.
 class Refusals {
  public:
+  /// An entry expires this long after the client's last attempt.
+  explicit Refusals(Nanos lifetime) : lifetime_(lifetime) {}
+
   /// Returns false if the client had been refused for this reason already.
   bool record(const std::string& identity, RefusedClient client, Nanos now) {
     std::erase_if(entries_, [&](const auto& entry) { return entry.second.until <= now; });
     if (entries_.size() >= entries_max && !entries_.contains(identity)) return true;
     Entry& entry = entries_[identity];
     const bool is_news = entry.client.reason != client.reason;
-    entry = {.client = std::move(client), .until = now + lifetime};
+    entry = {.client = std::move(client), .until = now + lifetime_};
     return is_news;
   }
   void forget(const std::string& identity) { entries_.erase(identity); }
@@ -42,12 +43,12 @@ class Refusals {
 
  private:
   static constexpr std::size_t entries_max = 1000;
-  static constexpr Nanos lifetime = std::chrono::seconds(30);
 
   struct Entry {
     RefusedClient client;
     Nanos until{0};
   };
+  const Nanos lifetime_;
   std::map<std::string, Entry> entries_;
 };
 

@@ -101,10 +101,7 @@ Result<Void> Server::init() {
   TRY(PeerBricks peers, parse_peer_bricks(options_.relay_peers, options_.replicas));
   TRY_VOID(check_partner(options_));
   TRY(const Endpoint wanted, endpoint_from_options());
-  const ConnectionOptions connection_options{
-      .outstanding_max = options_.outstanding_limit,
-      .needs_privileged_port = !options_.allow_insecure,
-  };
+  const ConnectionOptions connection_options{.outstanding_max = options_.outstanding_limit};
   TRY(tls_, load_options<TlsOptions>(raw_options_, name()));
   TransportOptions to_clients = transport_options(options_);
   to_clients.tls = certificates_for(options_, tls_);
@@ -179,6 +176,9 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   if (tls.is_enabled && !tls_.is_enabled) refuse_plain_connections();
   tls_ = tls;
   const Options before = std::exchange(options_, std::move(changed));
+  // A name service that fails during a change of other options must not disconnect anybody.
+  const bool has_other_rules = options_.admission_rules != before.admission_rules;
+  const bool has_other_auth = has_other_rules || !have_same_auth(raw_options_, options);
   raw_options_ = options;
   added_replicas_.follow(options_.replicas, options_.generation);
   if (options_.replicas != before.replicas)
@@ -194,12 +194,11 @@ Result<Void> Server::reconfigure(const OptionMap& options) {
   configure_relay(std::move(peers));
   configure_lead();
   rpc_->connection_options().outstanding_max = options_.outstanding_limit;
-  rpc_->connection_options().needs_privileged_port = !options_.allow_insecure;
   rpc_->for_each(
       [&](Connection& connection) { connection.set_outstanding_max(options_.outstanding_limit); });
-  if (options_.dynamic_auth)
+  if (options_.dynamic_auth && has_other_auth)
     nursery_.spawn([this] { check_sessions_again(); });
-  else if (options_.admission_rules != before.admission_rules)
+  else if (has_other_rules)
     nursery_.spawn([this] { relay_.check_bricks_again(); });
   return Void{};
 }
@@ -220,8 +219,11 @@ void Server::check_sessions_again() {
   for (const ConnectionPtr& connection : all) {
     auto* session = connection->state<Session>();
     if (!session || session->is_lost) continue;
-    if (authorize(*connection, *session, auth_name(*session->brick))) continue;
-    if (!connection->is_open()) continue;  // the session has ended meanwhile
+    const Authorization authorization =
+        authorize(*connection, *session, auth_name(*session->brick));
+    // The session may have ended meanwhile.
+    if (authorization.is_allowed || !connection->is_open()) continue;
+    refuse_host(*connection, authorization);
     log_.warning("client {} from {} is not allowed any more, disconnecting", session->client->uid(),
                  connection->peer().text);
     post_client_event("CLIENT_AUTH_REJECT", *connection, *session);

@@ -82,7 +82,13 @@ class Server final : public Xlator,
   std::vector<RefusedClient> refused_clients() const override {
     return refusals_.list(lane().now());
   }
+  std::vector<RefusedClient> refused_hosts() const override {
+    return refused_hosts_.list(lane().now());
+  }
   const admission::Rules& rules() const override { return rules_; }
+  std::uint64_t volume_version() const override {
+    return generation::Generation::parse(options_.generation).version;
+  }
   std::vector<Visitor> visitors() const override;
   void set_path_healer(Healer healer) override { heal_path_ = std::move(healer); }
   using Xlator::fop;
@@ -160,7 +166,8 @@ class Server final : public Xlator,
   Result<Void> find_or_heal_subdir(Session& session);
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
-  bool authorize(Connection& connection, Session& session, std::string_view brick) const;
+  Authorization authorize(Connection& connection, Session& session, std::string_view brick) const;
+  std::string refuse_host(const Connection& connection, const Authorization& refused);
   bool is_brick_of_volume(const Applicant& applicant) const;
   PeerLink::Settings link_settings() const;
   void configure_relay(PeerBricks peers);
@@ -205,8 +212,9 @@ class Server final : public Xlator,
                std::bind_front(&Server::answer_partner, this)};
   std::unique_ptr<Lead> lead_;
   Seal seal_;
-  Refusals refusals_;
-  Healer heal_path_;  ///< Empty unless glusterd manages the volume.
+  Refusals refusals_{std::chrono::seconds(30)};    // by Session::identity
+  Refusals refused_hosts_{std::chrono::hours(1)};  // by address
+  Healer heal_path_;                               ///< Empty unless glusterd manages the volume.
   RequestLog request_log_;
   std::string volume_id_;
   std::string boot_id_;

@@ -23,7 +23,7 @@ Verdict by_lists(const std::string& allow, const std::string& reject, const Appl
 
 TEST(AuthTest, AnEntryMeansAnAddressARangeAPatternOrAName) {
   const auto matches = [](std::string_view entry, const std::string& address) {
-    return entry_matches(entry, address, knows_alice);
+    return address_list::entry_matches(entry, address, knows_alice);
   };
   EXPECT_TRUE(matches("*", "10.0.0.7"));
   EXPECT_TRUE(matches("10.0.0.7", "10.0.0.7"));
