@@ -118,7 +118,7 @@ if get_option('csi').enabled()
   subdir('csi')
 endif
 subdir('docs/man')
-install_subdir('docs', install_dir: doc_dir, exclude_directories: 'man')
+install_subdir('docs', install_dir: doc_dir, exclude_directories: ['internals', 'man'])
 if get_option('tests')
   # What is tested is optimised. The tests themselves compile faster with little of it.
   # What a function calls its variables, a neighbour that is compiled with it may call a helper.

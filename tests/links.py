@@ -3,7 +3,7 @@
     tests/links.py ROOT
 
 In Markdown files it checks relative links, their #anchors, and the paths and source file names in backquotes. In all
-other files it checks citations of the manual.
+other files it checks citations of the manual. The installed manual must not link to the pages for developers.
 """
 
 import fnmatch
@@ -24,6 +24,8 @@ PLACEHOLDER = re.compile(r"\b(CATEGORY|NAME|TYPE)\b")
 SOURCE_SUFFIXES = (".h", ".cc", ".inc", ".py", ".md", ".tsv")
 # Names that look like files of the repository, but are generated or belong to other projects.
 NOT_IN_REPOSITORY = {"client/places.h"}
+FOR_DEVELOPERS = ("docs/internals/", "ARCHITECTURE.md", "CONTRIBUTING.md")
+INSTALLED = ("docs/README.md", "docs/guide/", "docs/reference/", "NEWS.md", "SECURITY.md")
 
 
 def blank(match):
@@ -90,6 +92,9 @@ class Tree:
             own_name = posixpath.basename(path) if link.startswith("#") else ""
             if not re.match(r"\w+:", link) and not self.has_link_target(posixpath.dirname(path), own_name + link):
                 yield f"{path}:{line_number(text, found.start())}: broken link: {link}"
+            target = posixpath.normpath(posixpath.join(posixpath.dirname(path), link))
+            if path.startswith(INSTALLED) and target.startswith(FOR_DEVELOPERS):
+                yield f"{path}:{line_number(text, found.start())}: {link} is not installed; state the fact in place"
         for found in CODE_SPAN.finditer(text):
             for word in filter(PATH.fullmatch, found.group(2).split()[:1]):
                 for name in filter(self.is_missing, alternatives(word)):

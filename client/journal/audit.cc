@@ -1,5 +1,6 @@
 // The program behind `gluster volume audit`: audit {text|json} VOLUME [WORD VALUE]...
-// The gluster command passes the user's words on unchanged. See docs/guide/audit.md.
+// The gluster command passes the user's words on unchanged.
+// See docs/guide/incremental-backups.md#who-deleted-a-file.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <pwd.h>

@@ -7,7 +7,7 @@
 // Gfids     an object's gfid is mixed with the snapshot and the parent, so that no directory has
 //           two paths. Only the last million are remembered; the others are stale until a client
 //           looks up their names again.
-// source    docs/guide/previous-versions.md
+// source    docs/guide/snapshots.md#previous-versions
 #include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 # The packages for RHEL 9 and its relatives, which `tools/package --rpm` builds. They correspond to those of debian/,
-# without the CSI driver and the HTML form of the manual. docs/reference/platforms.md says how far they are tested.
+# without the CSI driver and the HTML form of the manual. docs/guide/installing.md says how far they are tested.
 
 # Other packages ask for GlusterFS's by name and version.
 %global glusterfs_version 11.1
@@ -134,7 +134,7 @@ export PATH=/opt/rh/gcc-toolset-16/root/usr/bin:$PATH
 %meson_install
 install -D -m 644 debian/glusterfs-common %{buildroot}%{_sysconfdir}/logrotate.d/glusterfs
 install -D -m 644 glusterd/firewalld/glusterfs.xml %{buildroot}%{_prefix}/lib/firewalld/services/glusterfs.xml
-install -m 644 ARCHITECTURE.md CONTRIBUTING.md NEWS.md README.md SECURITY.md %{buildroot}%{_datadir}/doc/ashlar
+install -m 644 NEWS.md README.md SECURITY.md %{buildroot}%{_datadir}/doc/ashlar
 mkdir -p %{buildroot}%{_localstatedir}/log/glusterfs %{buildroot}%{_sysconfdir}/glusterfs
 
 %post server

@@ -144,15 +144,29 @@ class Release(unittest.TestCase):
         self.path.write_text("{}")
         self.assertRaisesRegex(ValueError, "cannot read the report", self.check, step("a"))
 
-    def test_the_manual_gets_the_commit_the_builds_and_the_sums(self):
+    def test_the_account_has_the_commit_the_builds_and_the_sums(self):
         runs = [Run("build/x", "passed", 100, 0, "m", []), Run("p/a", "not run", 2, 0, "m", []),
                 Run("p/a", "skipped", 3, 0, "m", [])]
+        account = Report(COMMIT, {"p/a": "x", "p/b": "x"}, runs).markdown()
+        for text in (COMMIT, "| p | x | 0 | 0 | 1 | 1 | 5 |", "| 1 | 1 | 105 |", "Skipped: p/a."):
+            self.assertEqual(account.count(text), 1, text)
+
+    def test_the_manual_gets_one_table_of_the_final_outcomes(self):
+        def runs(*outcomes):
+            return [Run(name, outcome, 1, 0, "m", []) for name, outcome in outcomes]
+
+        later = Report("fedcba", {"p/a": "x", "p/b": "x", "new": "x"},
+                       runs(("p/a", "passed"), ("p/b", "failed"), ("new", "skipped")))
+        report = Report(COMMIT, {"p/a": "x", "p/b": "x", "p/c": "x"},
+                        runs(("build/x", "passed"), ("p/a", "failed"), ("p/b", "passed")), [later])
         page = Path("page.md")
         page.write_text((ROOT / RESULTS_PAGE).read_text())
         for _ in range(2):
-            Report(COMMIT, {"p/a": "x", "p/b": "x"}, runs).write_into(page)
-        for text in (COMMIT, "| p | x | 0 | 0 | 1 | 1 | 5 |", "| 1 | 1 | 105 |", "Skipped: p/a."):
+            report.write_into(page)
+        for text in ("| p | 1 | 1 | 0 | 1 |", "| new | 0 | 0 | 1 | 0 |", "| **Total** | 1 | 1 | 1 | 1 |"):
             self.assertEqual(page.read_text().count(text), 1, text)
+        for text in (COMMIT, later.commit, "build/x"):
+            self.assertNotIn(text, page.read_text())
 
     def test_only_upgrades_from_older_releases_are_left_out(self):
         builds = release.open_report(self.path, COMMIT, release_plan.steps_for(COMMIT, 1, False)).checks

@@ -80,7 +80,16 @@ class Report:
 
     def final_outcome(self, name: str) -> str:
         """Returns the outcome on the latest commit that has run the check. Only a pass supersedes a failure."""
-        return Report(self.commit, {}, [run for report in (self, *self.later) for run in report.runs]).outcome(name)
+        return self.with_repetitions().outcome(name)
+
+    def with_repetitions(self) -> "Report":
+        """Returns one report with the checks and runs of all commits."""
+        reports = (self, *self.later)
+        return Report(self.commit, {name: build for report in reports for name, build in report.checks.items()},
+                      [run for report in reports for run in report.runs])
+
+    def machines(self) -> str:
+        return "; ".join(dict.fromkeys(run.machine for run in self.runs)) or "no machine"
 
     def counts(self, names: list[str]) -> Counter[str]:
         return Counter(map(self.outcome, names))
@@ -104,10 +113,10 @@ class Report:
         return "| " + " | ".join([title, builds, *cells, f"{self.cpu_s(names):,.0f}"]) + " |"
 
     def markdown(self) -> str:
+        """Returns the whole account, for whoever runs the check."""
         parts = self.parts()
         names = [name for each in parts.values() for name in each]
-        machines = "; ".join(dict.fromkeys(run.machine for run in self.runs)) or "no machine"
-        lines = [f"The release check of commit `{self.commit}` has run on {machines}.", "",
+        lines = [f"The release check of commit `{self.commit}` has run on {self.machines()}.", "",
                  "| Part | Build | Passed | Failed | Skipped | Not run | CPU seconds |",
                  "|---|---|--:|--:|--:|--:|--:|",
                  *(self.row(part.replace(BUILD, "Building: "), each) for part, each in parts.items()),
@@ -128,8 +137,19 @@ class Report:
             lines += ["", f"The repetitions on later commits and their builds took {repeats_s:,.0f} CPU seconds."]
         return "\n".join(lines) + "\n"
 
+    def manual_table(self) -> str:
+        """Returns the final outcomes of each part, for users."""
+        whole = self.with_repetitions()
+        parts = {part: names for part, names in whole.parts().items() if not part.startswith(BUILD)}
+        lines = [f"Systems: {whole.machines()}.", "",
+                 "| Part | Passed | Failed | Skipped | Not run |", "|---|--:|--:|--:|--:|"]
+        for title, names in (parts | {"**Total**": list(whole.checks)}).items():
+            counts = whole.counts(names)
+            lines.append("| " + " | ".join([title, *(str(counts[outcome]) for outcome in OUTCOMES)]) + " |")
+        return "\n".join(lines) + "\n"
+
     def write_into(self, page: Path) -> None:
-        text, found = GENERATED.subn(lambda marks: f"{marks[1]}\n{self.markdown()}\n{marks[2]}", page.read_text())
+        text, found = GENERATED.subn(lambda marks: f"{marks[1]}\n{self.manual_table()}\n{marks[2]}", page.read_text())
         if not found:
             raise ValueError(f"{page} has lost the comments around its results; restore them from git")
         page.write_text(text)

@@ -1,4 +1,4 @@
-"""glusterfind and volume audit (docs/guide/incremental-backups.md, docs/guide/audit.md).
+"""glusterfind and volume audit (docs/guide/incremental-backups.md).
 
 JOURNAL_ROUNDS and JOURNAL_STEPS set the number of backups and of the random operations before each.
 """
@@ -273,7 +273,7 @@ def test_the_audit_joins_renames_between_subvolumes_and_sees_logged_changes(box)
 @timeout(180)
 def test_the_guides_work_as_printed(box):
     site = Site(box)
-    for page in ("quick-start", "incremental-backups", "audit"):
+    for page in ("quick-start", "incremental-backups"):
         site.follow(f"docs/guide/{page}.md")
 
 

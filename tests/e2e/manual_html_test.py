@@ -60,9 +60,10 @@ def search(page, words):
 def test_every_page_is_built_and_every_link_leads_to_a_place_in_the_manual(box):
     site = build(box.local("html")).resolve()
     pages = {path: Page(path) for path in site.rglob("*.html")}
-    for source in [*ROOT.glob("docs/*/*.md"), *ROOT.glob("docs/man/*.[1-8]")]:
+    for source in [*ROOT.glob("docs/guide/*.md"), *ROOT.glob("docs/reference/*.md"), *ROOT.glob("docs/man/*.[1-8]")]:
         name = f"{source.parent.name}/{source.name.removesuffix('.md')}.html"
         assert name in pages[site / "index.html"].addresses, f"the navigation lacks {name}"
+    assert not (site / "internals").exists() and '"internals/' not in (site / "search-index.js").read_text()
     assert "volume create" in pages[site / "man/gluster.8.html"].prose
 
     faults = []

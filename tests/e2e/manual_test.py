@@ -16,7 +16,6 @@ DISK = "docs/guide/replacing-a-disk.md"
 HOST = "docs/guide/replacing-a-host.md"
 HEAL = "docs/guide/heal-and-split-brain.md"
 SNAPSHOTS = "docs/guide/snapshots.md"
-VERSIONS = "docs/guide/previous-versions.md"
 BIN = "docs/guide/recycle-bin.md"
 CLASSES = "docs/guide/storage-classes.md"
 CHECK = "docs/guide/volume-check.md"
@@ -235,7 +234,8 @@ def test_previous_versions(box):
     do(site, "client1", "echo spoiled > /mnt/data/thesis/main.tex")
     do(site, "server1", "gluster volume set data features.uss on")
     wait_for(".snaps", lambda: site.shell("client1", "ls /mnt/data/.snaps/{mon,tues}day")[0] == 0)
-    site.follow(VERSIONS)
+    site.follow(SNAPSHOTS, "Previous versions")
+    site.follow(SNAPSHOTS, "Comparing snapshots")
     do(site, "client1", "cmp /mnt/data/thesis/{main.tex,text/1.tex}")
 
 

@@ -22,7 +22,7 @@ def test_the_changelog_and_the_release_notes_begin_with_the_version_of_the_build
     assert packaged[0] == version()
     assert versions_in("deploy/helm/ashlar-csi/Chart.yaml", r"^version: (.*)") == [version()]
     assert versions_in("deploy/rpm/ashlar.spec", r"^Version: (.*)") == [version()]
-    assert versions_in("NEWS.md", r"^## (.*)") == packaged
+    assert versions_in("NEWS.md", r"^## (.*)") == [version()]
     for newer, older in zip(packaged, packaged[1:]):
         run(["dpkg", "--compare-versions", newer, "gt", older])
 

@@ -65,7 +65,7 @@ provide_dependencies() {
     image) say "Using the programs in $image" ;;
     tree)
       source "$root/tools/require-gcc"
-      say "Installing build tools and compiling Ashlar (the first run takes about 13 minutes of CPU time)"
+      say "Installing build tools and compiling Ashlar (the first run takes many minutes)"
       lock_build
       packages=()
       [[ ${build_options[0]} != --develop ]] || packages=(--develop) ;;

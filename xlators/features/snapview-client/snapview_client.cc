@@ -4,7 +4,7 @@
 // Promise   fops on the virtual directory and below it go to the daemon, which refuses changes. All
 //           others go to the volume unchanged, whether or not the daemon runs. Open files and
 //           working directories survive a restart of the daemon, and a change to another node's.
-// source    docs/guide/previous-versions.md
+// source    docs/guide/snapshots.md#previous-versions
 #include <fcntl.h>
 #include <unistd.h>
 
