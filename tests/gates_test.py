@@ -114,6 +114,8 @@ class Tidy(unittest.TestCase):
 
     def test_the_number_of_keys_within_one_process_only_falls(self):
         files = {"protocol/x.h": 'a{"ashlar.wire"}, b{"ashlar.inner"};  // "ashlar.comment"',
+                 "protocol/keys/x.inc": 'ASHLAR_KEY(x, b, "ashlar.inner", flag, process, neutral)\n'
+                                        'ASHLAR_KEY(x, c, "ashlar.sent", flag, request, neutral)',
                  tidy.EXTENSIONS_PAGE: "| `ashlar.wire` |"}
         self.assertEqual(list(tidy.check_process_keys(files, 1)), [])
         self.assertIn("the limit is 0", next(tidy.check_process_keys(files, 0)))
@@ -138,6 +140,12 @@ class Links(unittest.TestCase):
             "# Top\n[a](../docs/README.md#the-x-option-why) [b](../docs/README.md#twice-1) [c](#top) [d](../rpc/)\n"
             "[e](https://example.org/x) `rpc/tls/*.h` `tls.h` `rpc/client` `/etc/x.h` `a[i](x)`\n```\n[f](g)\n```"), [])
         self.assertEqual(self.broken("// See docs/README.md#twice.", "rpc/x.cc"), [])
+
+    def test_the_installed_manual_does_not_link_to_the_design_notes(self):
+        note = "docs/internals/note.md"
+        for path, link, expected in (("NEWS.md", note, 1), ("docs/guide/a.md", "../internals/note.md", 1),
+                                     ("ARCHITECTURE.md", note, 0)):
+            self.assertEqual(len(list(links.broken_references({note: "", path: f"[a]({link})"}))), expected, path)
 
     def test_rejects_what_does_not(self):
         for text in ("[a](docs/README.md)", "[a](../docs/README.md#comment)", "[a](#none)", "[a]: none.md",

@@ -79,7 +79,8 @@ LARGE_CLASSES = {
     "xlators/storage/posix/posix.h: Posix": 158,
 }
 
-# A key that the page of extensions does not list is a hidden interface within one process. Do not raise the number.
+# A key is a hidden interface within one process, unless its row has another direction or the page of extensions lists
+# it. Do not raise the number.
 PROCESS_KEYS_MAX = 71
 EXTENSIONS_PAGE = "docs/internals/protocol-extensions.md"
 OWN_KEY = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
@@ -299,10 +300,12 @@ def check_tree(files):
 def check_process_keys(files, limit):
     defined = {key for path, text in product_sources(files).items() if path.startswith("protocol/")
                for key in re.findall(f'"({OWN_KEY})"', re.sub(r"//.*", "", text))}
-    count = len(defined - set(re.findall(f"`({OWN_KEY})`", files.get(EXTENSIONS_PAGE, ""))))
+    table = "".join(text for path, text in files.items() if path.startswith("protocol/keys/"))
+    leaving = set(re.findall(rf'"({OWN_KEY})",\s+\w+,\s+(?!process\b)\w+,', table))
+    count = len(defined - leaving - set(re.findall(f"`({OWN_KEY})`", files.get(EXTENSIONS_PAGE, ""))))
     if count > limit:
         yield (f"protocol/: {count} keys within one process, and the limit is {limit}; "
-               f"use an existing key, or list a key that leaves the process in {EXTENSIONS_PAGE}")
+               "use an existing key, or give a key that leaves the process its direction in protocol/keys/")
     elif count < limit:
         yield f"tests/tidy.py: lower PROCESS_KEYS_MAX to {count}"
 

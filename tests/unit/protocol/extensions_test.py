@@ -1,4 +1,4 @@
-"""Every protocol extension is defined in the table of keys and in the manual. tests/tidy.py limits the other keys."""
+"""Every protocol extension is defined and described in the table of keys. tests/tidy.py limits the other keys."""
 
 import re
 import unittest
@@ -85,9 +85,10 @@ class Extensions(unittest.TestCase):
         self.assertGreater(len(self.rows), 300)
         self.assertEqual(len(self.rows), len(re.findall("^ASHLAR_", self.table, re.M)))
 
-    def test_the_page_lists_each_key_that_leaves_its_process(self):
-        leaving = {text for text, direction in self.rows if direction != "process" and re.fullmatch(NAME, text)}
-        self.assertEqual(leaving - self.documented, set(), f"update {PAGE.relative_to(ROOT)}")
+    def test_a_comment_describes_each_key_that_leaves_its_process(self):
+        # The rows of one paragraph can share a comment.
+        bare = [row for paragraph in self.table.split("\n\n") for row in ROW.findall(paragraph.partition("///")[0])]
+        self.assertEqual([text for text, direction in bare if direction != "process" and re.fullmatch(NAME, text)], [])
 
     def test_the_page_lists_only_defined_keys(self):
         self.assertEqual(self.documented - set(self.files), set(), f"update {PAGE.relative_to(ROOT)}")
