@@ -33,11 +33,14 @@ Outcome<std::shared_ptr<Volume>> Volume::open(const std::vector<std::string>& se
   if (error == ENOENT)
     return refuse(Code::not_found, fmt::format("the pool of {} has no volume {}", hosts, name));
   if (error == EACCES)
-    return refuse(Code::unavailable,
-                  fmt::format("the driver has no valid credential for volume {0}, and its log says "
-                              "why; put {0}.pem into the Secret that credentials.secretName names, "
-                              "or {1}.{0}.pem if another pool has a volume of that name",
-                              name, servers.empty() ? "SERVER" : servers.front()));
+    return refuse(
+        Code::unavailable,
+        fmt::format("volume {0} does not admit the driver, and its log says why; run 'gluster "
+                    "volume allow {0} "
+                    "NETWORK' for the cluster's nodes. If the driver needs a valid credential, "
+                    "put {0}.pem into the Secret that credentials.secretName names, "
+                    "or {1}.{0}.pem if another pool has a volume of that name",
+                    name, servers.empty() ? "SERVER" : servers.front()));
   if (error == ENOTCONN)
     return refuse(Code::unavailable, fmt::format("cannot reach volume {} through {}; check that "
                                                  "glusterd runs there and that port 24007 is open",

@@ -82,7 +82,8 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'classes/report.cc', 'classes/volume_class.cc',
   'handlers/export.cc', 'handlers/forced_removal.cc', 'handlers/get_state.cc', 'handlers/peer.cc',
   'handlers/peer_settings.cc', 'handlers/shared_storage.cc', 'handlers/system.cc', 'handlers/volume_bricks.cc',
-  'handlers/volume_allow.cc', 'handlers/volume_create.cc', 'handlers/volume_get.cc', 'handlers/volume_info.cc', 'handlers/volume_lifecycle.cc',
+  'handlers/nfs_clients.cc', 'handlers/volume_allow.cc',
+  'handlers/volume_create.cc', 'handlers/volume_get.cc', 'handlers/volume_info.cc', 'handlers/volume_lifecycle.cc',
   'handlers/volume_maintenance.cc', 'handlers/volume_option.cc', 'handlers/volume_provisioner.cc',
   'handlers/volume_rebalance.cc', 'handlers/volume_status.cc',
   'server/cli_server.cc', 'server/exclusion_notes.cc', 'server/listener.cc', 'server/provisioner_server.cc',
@@ -123,7 +124,7 @@ configure_file(input: 'systemd/glusterfsd.service.in', output: 'glusterfsd.servi
   configuration: {'LIBEXEC_DIR': libexec_dir},
   install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system')
 install_data('../volfiles/examples/thin-arbiter.vol', install_dir: get_option('datadir') / 'ashlar')
-install_data('systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
+install_data('../deploy/check-upgrade', 'systemd/stop-bricks', install_dir: libexec_dir, install_mode: 'rwxr-xr-x')
 install_subdir('console/web', install_dir: get_option('datadir') / 'ashlar' / 'console', strip_directory: true)
 install_data('../examples/monitoring/alerts.yml', '../examples/monitoring/grafana.json',
   install_dir: get_option('datadir') / 'ashlar' / 'monitoring')

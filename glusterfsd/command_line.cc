@@ -218,6 +218,11 @@ Result<Void> check_secure_management(Arguments&, const std::string& value) {
                           is_wanted ? "make" : "remove", secure_access_directory));
 }
 
+Result<Void> accept_acl(Arguments& a, const std::string& value) {
+  TRY(const bool is_on, value.empty() ? Result<bool>(true) : option_text::parse_bool(value));
+  return is_on ? Void{} : no_effect("acl", "every mount honors ACLs")(a, value);
+}
+
 std::vector<Row> restart_rows() {
   constexpr int one = required_argument, maybe = optional_argument;
   return {
@@ -274,7 +279,7 @@ const std::vector<Row>& rows() {
       {"debug", 0, none, "", "Foreground, log level DEBUG, log to the console", set_debug},
       {"oom-score-adj", 0, one, "INTEGER", "Set oom_score_adj of the process",
        text(&Arguments::oom_score_adj)},
-      {"acl", 0, maybe, "BOOL", "POSIX ACL support", flag(&MountOptions::acl)},
+      {"acl", 0, maybe, "BOOL", "POSIX ACL support; it is always on", accept_acl},
       {"selinux", 0, maybe, "BOOL", "SELinux labels", flag(&MountOptions::selinux)},
       {"capability", 0, maybe, "BOOL", "File capabilities", flag(&MountOptions::capability)},
       {"aux-gfid-mount", 0, maybe, "BOOL", "Access by gfid through .gfid",
@@ -290,8 +295,7 @@ const std::vector<Row>& rows() {
       {"read-only", 0, none, "", "Mount read-only", flag(&MountOptions::read_only)},
       {"immutable", 0, maybe, "BOOL", "Open the files of a read-only mount without a request",
        flag(&MountOptions::immutable)},
-      {"idmap", 0, maybe, "BOOL", "Allow ID-mapped mounts; implies --acl",
-       flag(&MountOptions::idmap)},
+      {"idmap", 0, maybe, "BOOL", "Allow ID-mapped mounts", flag(&MountOptions::idmap)},
       {"nfs-export", 0, maybe, "BOOL", "File handles that last", flag(&MountOptions::nfs_export)},
       {"resolve-gids", 0, maybe, "BOOL", "Groups from the user database",
        flag(&MountOptions::resolve_gids)},
@@ -423,7 +427,6 @@ Result<Void> apply_immutable(Arguments& arguments, const std::set<std::string_vi
     return fail(Errno::inval, {},
                 "an immutable mount always reads through the page cache: remove the options "
                 "direct-io-mode, fopen-keep-cache, auto-invalidation and kernel-writeback-cache");
-  mount.acl = true;  // no brick sees the open, so the kernel must check the ACLs
   if (!given.contains("attribute-timeout")) mount.attribute_timeout_s = immutable_timeout_s;
   if (!given.contains("entry-timeout")) mount.entry_timeout_s = immutable_timeout_s;
   return Void{};
@@ -435,7 +438,6 @@ Result<Void> apply_idmap(MountOptions& mount) {
     return fail(Errno::inval, {},
                 "with the option idmap only the kernel checks permissions, and aux-gfid-mount "
                 "bypasses the directories that it checks: remove one of the two options");
-  mount.acl = true;  // the bricks cannot check the ACLs, so the kernel must
   return Void{};
 }
 
@@ -450,7 +452,6 @@ Result<Void> apply_nfs_export(MountOptions& mount) {
         Errno::inval, {},
         "the option nfs-export cannot be used for a subdirectory, which would have the "
         "file handle of the volume's root: mount the whole volume, and export the directory");
-  mount.acl = true;  // only the kernel knows the groups for which its NFS server acts
   return Void{};
 }
 

@@ -161,6 +161,7 @@ class BrickGraph {
     graph_.copy_if_set(server, "auth.reject", "auth.addr." + brick_.path + ".reject");
     if (const std::string peers = relay_peers(); !peers.empty())
       server.set("ashlar.relay-peers", peers);
+    if (volume_.is_snapshot()) server.set("ashlar.is-snapshot", "on");
     server.set("ashlar.brick-id", id_of(volume_, brick_));
     server.set("ashlar.place", place_of(volume_, brick_));
     set_replicas(server);

@@ -136,6 +136,15 @@ install -D -m 644 debian/glusterfs-common %{buildroot}%{_sysconfdir}/logrotate.d
 install -D -m 644 glusterd/firewalld/glusterfs.xml %{buildroot}%{_prefix}/lib/firewalld/services/glusterfs.xml
 install -m 644 NEWS.md README.md SECURITY.md %{buildroot}%{_datadir}/doc/ashlar
 mkdir -p %{buildroot}%{_localstatedir}/log/glusterfs %{buildroot}%{_sysconfdir}/glusterfs
+# A node that has this file has been upgraded already.
+{ echo '[ ! -e %{_libexecdir}/ashlar/check-upgrade ] || exit 0' && sed 1d deploy/check-upgrade; } >pre.sh
+
+# Each package refuses an upgrade that the node cannot complete.
+%pre common -f pre.sh
+%pre client -f pre.sh
+%pre server -f pre.sh
+%pre gfapi -f pre.sh
+%pre rdma -f pre.sh
 
 %post server
 %systemd_post glusterd.service glusterfsd.service gluster-ta-volume.service

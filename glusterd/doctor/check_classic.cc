@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
+#include <filesystem>
 #include <type_traits>
 
 #include "glusterd/doctor/check_file_system.h"
@@ -11,7 +13,10 @@
 #include "glusterd/quota/classic.h"
 #include "glusterd/rebalance/task.h"
 #include "glusterd/services/disk_watch.h"
+#include "glusterd/services/process.h"
 #include "glusterd/store/store.h"
+#include "protocol/access/refusals.h"
+#include "rpc/tls/secure_access.h"
 #include "volfiles/option_support.h"
 #include "volfiles/volume_options.h"
 
@@ -39,6 +44,34 @@ void check_classic_options(const Volume& volume, Findings& findings) {
                      fmt::format("Ashlar keeps these options, but does not know them: {}",
                                  fmt::join(unknown, ", ")),
                      "Check that you do not depend on them");
+}
+
+/// Returns a value of auth.allow that admits the hosts that the running pool reports as clients.
+std::string present_clients(const std::string& directory, const Volume& volume) {
+  // The programs may merely be unpacked.
+  const std::string script = std::filesystem::read_symlink("/proc/self/exe").parent_path() /
+                             "../libexec/ashlar/check-upgrade";
+  if (directory != secure_access_directory) return "*";  // it may be a copy from another pool
+  const Result<std::string> list =
+      program_output({script, "--clients", volume.name}, std::chrono::minutes(1));
+  return list ? list->substr(0, list->find('\n')) : "*";
+}
+
+void check_classic_access(const std::string& directory, const Volume& volume, Findings& findings) {
+  std::vector<std::string> commands;
+  if (!volume.options.contains("auth.allow"))
+    commands.push_back(fmt::format("gluster volume set {} auth.allow '{}'", volume.name,
+                                   present_clients(directory, volume)));
+  if (!volume.options.contains("server.allow-insecure"))
+    commands.push_back(refusals::any_port_command(volume.name));
+  if (commands.empty()) return;
+  const bool is_started = volume.status == VolumeStatus::started;
+  findings.add({volume.name, is_started ? Finding::State::problem : Finding::State::warning,
+                "its clients would be refused, because Ashlar admits by default only the pool's "
+                "nodes, and only from privileged ports",
+                fmt::format("Run \"{}\". A list has the hosts that are connected now, so add those "
+                            "that mount the volume only at times; '*' admits every host",
+                            fmt::join(commands, "\" and \""))});
 }
 
 void check_classic_changelog(const Volume& volume, Findings& findings) {
@@ -114,6 +147,7 @@ void check_classic_volume(const std::string& directory, const ClusterState& stat
   const Volume& volume = record.volume;
   Findings own;
   check_classic_options(volume, own);
+  check_classic_access(directory, volume, own);
   check_classic_changelog(volume, own);
   check_classic_hashes(volume, own);
   check_inherited_features(state, record, volume.name, own);

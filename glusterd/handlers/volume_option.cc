@@ -13,6 +13,7 @@
 #include "glusterd/commands/checks/option_rules.h"
 #include "glusterd/commands/checks/taken_names.h"
 #include "glusterd/handlers/handlers.h"
+#include "glusterd/handlers/nfs_clients.h"
 #include "glusterd/handlers/shared_storage.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/safety.h"
@@ -49,11 +50,23 @@ Outcome<Void> check_shards(Services& services, const Volume& before, const Volum
                   before.name, key));
 }
 
+/// Only the first shard or piece of a file knows that the file is committed.
+Outcome<Void> check_retention_covers_files(const Volume& before, const Volume& after) {
+  const auto is_partial = [](const Volume& volume) {
+    return is_enabled(volume, "features.worm-file-level") &&
+           (is_enabled(volume, "features.shard") || volume.stripe > 1);
+  };
+  if (is_partial(before) || !is_partial(after)) return Void{};
+  return refuse(
+      "features.worm-file-level cannot protect the files of a sharded or striped volume; use a "
+      "volume without features.shard and stripes for these files");
+}
+
 /// Commits a change of options, for one volume or for "all", and runs the hooks of `event` around
 /// it.
 template <class Command>
 Outcome<Change> change_options(Services& services, const Command& command, const char* event,
-                               const std::vector<std::string>& hook_arguments) {
+                               std::vector<std::string> hook_arguments) {
   TRY(const ClusterState next, services.cluster.preview(command));
   const ClusterState& state = services.cluster.state();
   if (const VolumeRecord* record = state.find(command.volume)) {
@@ -65,6 +78,9 @@ Outcome<Change> change_options(Services& services, const Command& command, const
       return refuse(
           "quota needs storage.gfid2path to find a file's directory; disable quota first");
     TRY_VOID(check_taken_names(services, before, after));
+    TRY_VOID(check_retention_covers_files(before, after));
+    TRY(const std::vector<std::string> for_export, nfs_export_arguments(state, before, after));
+    hook_arguments.append_range(for_export);
     TRY_VOID(check_encryption_option(services, before, after));
     if (!is_forced(command)) {
       TRY_VOID(check_shards(services, before, after));

@@ -1,6 +1,7 @@
 #include "glusterd/services/host_access.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 
 #include <algorithm>
@@ -111,13 +112,16 @@ std::set<std::string> HostAccess::refused_by(const std::string& volume) const {
 }
 
 void HostAccess::equip(Volfile& volfile, const std::string& volume) const {
+  const std::string nodes = fmt::format("{}", fmt::join(node_names(), ","));
   for (VolumeBlock& block : volfile.volumes) {
     if (block.type != "protocol/server") continue;
     block.set(admission::volume_option, volume);
+    if (nodes.empty()) continue;
+    block.set(admission::nodes_option, nodes);
     for (VolfileOption& option : block.options)
       if (option.key.starts_with("auth.addr.") && option.key.ends_with(".allow") &&
           address_list::has_keyword(option.value))
-        for (const std::string& name : node_names()) option.value += ',' + name;
+        option.value += ',' + nodes;
   }
 }
 

@@ -35,7 +35,7 @@ class HostAccess {
   /// The addresses that auth.allow has not matched within the last hour.
   std::set<std::string> refused_by(const std::string& volume) const;
 
-  /// Tells each server of the volfile its volume, and adds the other nodes to each address list
+  /// Tells each server of the volfile its volume and the nodes, and adds those to each address list
   /// that has the keyword.
   void equip(Volfile& volfile, const std::string& volume) const;
 

@@ -25,13 +25,13 @@ namespace {
 
 class SpawnSetup {
  public:
-  /// `output` becomes the standard output, unless it is negative.
-  explicit SpawnSetup(int output) {
+  /// `output` becomes the child's descriptor `stream`, unless it is negative.
+  SpawnSetup(int output, int stream) {
     ::posix_spawn_file_actions_init(&actions_);
     ::posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
     ::posix_spawn_file_actions_addopen(&actions_, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
     ::posix_spawn_file_actions_adddup2(&actions_, STDOUT_FILENO, STDERR_FILENO);
-    if (output >= 0) ::posix_spawn_file_actions_adddup2(&actions_, output, STDOUT_FILENO);
+    if (output >= 0) ::posix_spawn_file_actions_adddup2(&actions_, output, stream);
     ::posix_spawn_file_actions_addclosefrom_np(&actions_, STDERR_FILENO + 1);
     ::posix_spawnattr_init(&attributes_);
     sigset_t none, all;
@@ -79,13 +79,14 @@ int reap(pid_t pid) {
   return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-Result<int> spawn_and_wait(const std::vector<std::string>& arguments, Nanos timeout, int output) {
+Result<int> spawn_and_wait(const std::vector<std::string>& arguments, Nanos timeout, int output,
+                           int stream) {
   std::vector<std::string> words = arguments;
   std::vector<char*> argv;
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   pid_t pid = 0;
-  if (const int error = SpawnSetup(output).spawn(pid, argv.data()); error != 0) {
+  if (const int error = SpawnSetup(output, stream).spawn(pid, argv.data()); error != 0) {
     return fail(static_cast<Errno>(error), "glusterd",
                 fmt::format("cannot run {}", arguments.front()));
   }
@@ -100,13 +101,23 @@ Result<int> spawn_and_wait(const std::vector<std::string>& arguments, Nanos time
 }  // namespace
 
 Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout) {
-  return spawn_and_wait(arguments, timeout, -1);
+  return spawn_and_wait(arguments, timeout, -1, STDOUT_FILENO);
+}
+
+Result<ProgramEnd> run_for_errors(const std::vector<std::string>& arguments, Nanos timeout) {
+  const Descriptor errors(::memfd_create("errors", MFD_CLOEXEC));
+  if (!errors) return fail(last_errno());
+  TRY(const int status, spawn_and_wait(arguments, timeout, errors.get(), STDERR_FILENO));
+  if (status == 0) return ProgramEnd{};
+  TRY(const std::string text, read_file(fmt::format("/proc/self/fd/{}", errors.get())));
+  const auto lines = nonempty_parts<std::string>(text, '\n');
+  return ProgramEnd{.status = status, .last_error = lines.empty() ? "" : lines.back()};
 }
 
 Result<std::string> program_output(const std::vector<std::string>& arguments, Nanos timeout) {
   const Descriptor output(::memfd_create("output", MFD_CLOEXEC));
   if (!output) return fail(last_errno());
-  TRY(const int status, spawn_and_wait(arguments, timeout, output.get()));
+  TRY(const int status, spawn_and_wait(arguments, timeout, output.get(), STDOUT_FILENO));
   if (status != 0)
     return fail(Errno::io, {},
                 fmt::format("{} has exited with status {}", arguments.front(), status));

@@ -17,6 +17,13 @@ namespace ashlar::glusterd {
 /// errors  errno of posix_spawn(3), with the program's name · timedout: killed after `timeout`
 Result<int> run_program(const std::vector<std::string>& arguments, Nanos timeout);
 
+struct ProgramEnd {
+  int status = 0;
+  std::string last_error = {};  ///< The last line of its standard error, if the status is not 0.
+};
+/// Runs the program in the same way, and also returns why it has failed. Blocks.
+Result<ProgramEnd> run_for_errors(const std::vector<std::string>& arguments, Nanos timeout);
+
 /// Runs the program in the same way, and returns its standard output. Blocks.
 /// errors  as run_program() · io: its exit status is not 0
 Result<std::string> program_output(const std::vector<std::string>& arguments, Nanos timeout);

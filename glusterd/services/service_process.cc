@@ -10,6 +10,7 @@
 #include "core/log/log_settings.h"
 #include "core/process/exit_cause.h"
 #include "core/reports/report.h"
+#include "core/text/name_text.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/process.h"
 #include "glusterd/state/json_text.h"
@@ -113,15 +114,18 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
     if (this_fiber::sleep_for(end_poll) == Wake::canceled) return fail(Errno::canceled, "glusterd");
   std::vector<std::string> words = command;
   if (log_sink::uses_local_time()) words.emplace_back("--localtime-logging");
-  TRY(const int status, offload([&]() -> Result<int> {
+  TRY(const ProgramEnd end, offload([&]() -> Result<ProgramEnd> {
         TRY_VOID(make_directory_of(service_.pid_file));
         TRY_VOID(make_directory_of(service_.socket));
         TRY_VOID(make_directory_of(service_.log_file));
-        return run_program(words, start_wait);
+        return run_for_errors(words, start_wait);
       }));
-  if (status != 0) {
-    return fail_to_start(Errno::io, fmt::format("the process of {} ended with status {}; see {}",
-                                                service_.label, status, service_.log_file));
+  if (end.status != 0) {
+    const std::string outcome = end.last_error.empty()
+                                    ? fmt::format("ended with status {}", end.status)
+                                    : "cannot start: " + name_text::for_terminal(end.last_error);
+    return fail_to_start(Errno::io, fmt::format("the process of {} {}; see {}", service_.label,
+                                                outcome, service_.log_file));
   }
   if (client_ == nullptr) connect();
   client_->retry_now();

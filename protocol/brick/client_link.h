@@ -32,7 +32,9 @@ class ClientLink : public Slot {
   /// Returns how long the request that `fiber` serves has been in its current MessageWait, or 0.
   virtual Nanos time_waited(const Fiber& fiber) const = 0;
 
-  bool is_read_only = false;   ///< The client's grant or the volume permits no change.
+  bool is_read_only = false;  ///< The client's grant or the volume permits no change.
+  /// The brick has a password, and the client has not shown it. Its negative pids prove nothing.
+  bool lacks_password = false;
   bool squashes_root = false;  ///< The client's grant maps root to the anonymous user.
   /// The client may have begun changes of names on this connection. If it becomes read-only, it can
   /// still vote on those changes and report their outcomes.

@@ -20,6 +20,8 @@ inline constexpr const char* rules_option = "admission";
 inline constexpr const char* read_only_option = "admission-read-only";
 /// An option of protocol/server: the volume whose options decide which hosts it admits.
 inline constexpr const char* volume_option = "admission-volume";
+/// An option of protocol/server: the names of the pool's nodes, separated by commas.
+inline constexpr const char* nodes_option = "admission-nodes";
 
 inline constexpr const char* default_directory = "/etc/glusterfs/credentials";
 /// The credential of a node whose glusterd has the usual working directory.

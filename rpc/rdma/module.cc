@@ -172,13 +172,14 @@ Result<std::unique_ptr<Transport>> connect(RealLane& lane, const Endpoint& endpo
 class RdmaListener final : public Listener {
  public:
   RdmaListener(RealLane& lane, Endpoint endpoint, CmChannel channel, std::vector<CmId> ids,
-               std::uint8_t ack_timeout)
+               const TransportOptions& options)
       : Listener(std::move(endpoint)),
         lane_(lane),
         log_("rdma"),
         channel_(std::move(channel)),
         ids_(std::move(ids)),
-        ack_timeout_(ack_timeout) {}
+        ack_timeout_(ack_timeout_for(options)),
+        may_connect_(options.may_connect) {}
 
   Result<std::unique_ptr<Transport>> accept() override {
     for (;;) {
@@ -198,6 +199,10 @@ class RdmaListener final : public Listener {
       ::rdma_reject(id.get(), nullptr, 0);
       return fail(Errno::proto, "rdma", peer.text + " speaks another protocol");
     }
+    if (may_connect_ && !may_connect_(peer)) {
+      ::rdma_reject(id.get(), nullptr, 0);
+      return fail(Errno::acces, "rdma", "the auth options do not admit " + peer.text);
+    }
     TRY(CmChannel channel, CmChannel::open());
     if (::rdma_migrate_id(id.get(), channel.get()) != 0) return fail(last_errno(), "rdma");
     TRY(std::unique_ptr<VerbsCard> card,
@@ -216,6 +221,7 @@ class RdmaListener final : public Listener {
   CmChannel channel_;
   std::vector<CmId> ids_;
   const std::uint8_t ack_timeout_;
+  const std::function<bool(const PeerAddress&)> may_connect_;
 };
 
 Result<CmId> listen_at(const CmChannel& channel, SocketAddress address, const Endpoint& endpoint,
@@ -255,7 +261,7 @@ Result<std::unique_ptr<Listener>> listen(RealLane& lane, const Endpoint& endpoin
   // One address family is enough: many hosts have only one.
   if (ids.empty()) return std::unexpected(std::move(reason));
   return std::make_unique<RdmaListener>(lane, std::move(bound), std::move(channel), std::move(ids),
-                                        ack_timeout_for(options));
+                                        options);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <sys/uio.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -50,7 +51,17 @@ class ShmLender;
 class TlsCredentials;
 class TransferIo;
 
-/// How sockets are set up.
+/// The other end of a connection.
+struct PeerAddress {
+  std::string host;        ///< Numeric address; empty for unix sockets.
+  std::uint16_t port = 0;  ///< 0 for unix sockets.
+  std::string text;        ///< For logs: "10.0.0.1:49151".
+  /// Of an accepted connection: according to the kernel, the peer is a process on this host that
+  /// runs as root or as the same user as this process.
+  bool is_privileged = false;
+  /// With TLS: the common name in the certificate that the peer has shown to be its own.
+  std::optional<std::string> certified_name = {};
+}  /// How sockets are set up.
 struct TransportOptions {
   AddressFamily family = AddressFamily::any;
   bool keepalive = true;
@@ -69,6 +80,8 @@ struct TransportOptions {
   Nanos connect_timeout = std::chrono::seconds(30);
   /// The mode of a unix socket that is listened at; the umask can only restrict it.
   std::uint32_t socket_mode = 0600;
+  /// An RDMA listener rejects the peers for which this returns false. It may suspend.
+  std::function<bool(const PeerAddress&)> may_connect = {};
   /// A listener finds out PeerAddress::is_privileged for TCP connections too.
   bool identifies_tcp_peers = false;
   /// If set, all connections except those over unix sockets use TLS. It cannot be combined with
@@ -82,17 +95,7 @@ Result<Void> check_transport_type(std::string_view type);
 /// Reads "inet", "inet6", "inet/inet6", "unix" (any); errors  inval
 Result<AddressFamily> parse_address_family(std::string_view text);
 
-/// The other end of a connection.
-struct PeerAddress {
-  std::string host;        ///< Numeric address; empty for unix sockets.
-  std::uint16_t port = 0;  ///< 0 for unix sockets.
-  std::string text;        ///< For logs: "10.0.0.1:49151".
-  /// Of an accepted connection: according to the kernel, the peer is a process on this host that
-  /// runs as root or as the same user as this process.
-  bool is_privileged = false;
-  /// With TLS: the common name in the certificate that the peer has shown to be its own.
-  std::optional<std::string> certified_name = {};
-};
+;
 
 /// An ordered, reliable stream of bytes to one peer. Implementations: tcp and unix sockets
 /// (socket_transport.cc), rdma (rdma/), sim (sim.cc), TLS around sockets and sim (tls.h).

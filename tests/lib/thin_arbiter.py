@@ -21,6 +21,7 @@ class ThinArbiter:
         template = volfile or node.file(f"{node.product.prefix}/share/ashlar/thin-arbiter.vol")
         self.volfile = self.directory.parent / "thin-arbiter.vol"
         text = template.read_text().replace("/mnt/thin-arbiter", str(self.directory))
+        text = text.replace("# option auth.addr.", "option auth.addr.").replace("ADDRESSES", "10.98.0.0/16")
         self.volfile.write_text(text.replace("24007", str(port)))
         self.name = f"{node.address}:{self.directory}"
 

@@ -2,12 +2,13 @@
 //
 // Place     brick graph; client graph of a snapshot volume. One child.
 // Promise   with option read-only on, fops of ordinary callers that would change anything fail
-//           with rofs; internal callers (heal, rebalance) pass. An (f)xattrop that adds zero only
+//           with rofs; the pool's heal and rebalance pass. An (f)xattrop that adds zero only
 //           reads, and passes because replicate's reads need it.
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "core/xlator.h"
+#include "protocol/brick/protections.h"
 #include "protocol/caller_flags.h"
 #include "protocol/fops/effects.h"
 
@@ -33,7 +34,7 @@ class ReadOnly final : public EveryFopXlator<ReadOnly> {
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
     // With this pid a client prepares the recycle bin for a user's deletion.
-    const bool is_for_user = !call.is_internal() || call.pid == pids::trash;
+    const bool is_for_user = !is_exempt_from_protections<F>(call) || call.pid == pids::trash;
     if (options_.read_only && is_for_user && modifies(call, op)) return raise(Errno::rofs);
     return next(call, op);
   }

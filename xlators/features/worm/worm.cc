@@ -2,14 +2,15 @@
 //
 // Place     brick graph, in the place of read-only. One child.
 // Promise   with option worm on, a user can write a file only through the descriptor that created
-//           it. Removing, renaming and linking files fail with rofs. Internal callers (heal,
-//           rebalance) pass. With option worm-file-level on, the rules of retention.h apply.
+//           it. Removing, renaming and linking files fail with rofs. The pool's heal and
+//           rebalance pass. With option worm-file-level on, the rules of retention.h apply.
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <utility>
 
 #include "core/xlator.h"
+#include "protocol/brick/protections.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/clones.h"
 #include "protocol/compound/atomic_put.h"
@@ -73,7 +74,7 @@ class Worm final : public EveryFopXlator<Worm> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    if (call.is_internal()) return next(call, op);
+    if (is_exempt_from_protections<F>(call)) return next(call, op);
     // The rules for a new file and for a change of its attributes apply to the separate steps.
     if constexpr (AnyOf<F, Put>)
       if ((options_.worm || options_.file_level) && atomic_put::is_requested(op))

@@ -172,7 +172,7 @@ class Bridge {
   Gfid new_gfid() { return gfids_.next(lane_); }
 
   RealLane& lane_;
-  const MountOptions options_;
+  MountOptions options_;
   const Log log_{"fuse"};
   NodeTable nodes_{options_.nfs_export};
   MetaNodes meta_;

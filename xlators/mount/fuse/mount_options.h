@@ -22,14 +22,15 @@ struct MountOptions {
   /// most of those opened for writing only, see choose_caching().
   DirectIo direct_io = DirectIo::automatic;
   bool use_readdirp = true;
-  bool acl = false;
+  /// The kernel checks ACLs. It does not for a mount that the previous release began without them.
+  bool acl = true;
   bool selinux = false;
   bool capability = false;
   bool aux_gfid_mount = false;
   bool read_only = false;
-  /// The kernel opens and locks files without asking the mount. Needs `read_only` and `acl`.
+  /// The kernel opens and locks files without asking the mount. Needs `read_only`.
   bool immutable = false;
-  /// Allows ID-mapped mounts, for which only the kernel checks permissions. Needs `acl`.
+  /// Allows ID-mapped mounts, for which only the kernel checks permissions.
   bool idmap = false;
   /// File handles last as long as their files, so that an NFS server can export the mount.
   bool nfs_export = false;

@@ -69,7 +69,7 @@ std::string mount_arguments(const MountOptions& options) {
   for (std::size_t at = 0; (at = source.find_first_of(",\\", at)) != std::string::npos; at += 2)
     source.insert(at, 1, '\\');
   text += ",fsname=" + source;
-  if (!options.acl) text += ",default_permissions";
+  text += ",default_permissions";
   if (options.read_only) text += ",ro";
   std::string others = options.mount_flags;
   AtimeFlags::take_from(others);
@@ -245,6 +245,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
   skips_opens_ = options_.immutable && (connection.capable & FUSE_CAP_NO_OPEN_SUPPORT) != 0;
   want(FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO, options_.use_readdirp);
   // The kernel checks ACLs, and the bricks apply the umask, as a default ACL replaces it.
+  options_.acl &= (connection.capable & FUSE_CAP_POSIX_ACL) != 0;
   want(FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK, options_.acl);
   want(FUSE_CAP_AUTO_INVAL_DATA, options_.auto_invalidation);
   want(FUSE_CAP_EXPLICIT_INVAL_DATA, !options_.auto_invalidation);

@@ -36,7 +36,10 @@ Result<Void> Server::admit(Connection& connection, Session& session) const {
   TRY(const Admitted admitted, admit(applicant_on(connection), session.is_trusted));
   session.proof = admitted.proof;
   session.has_grant = admitted.has_grant;
-  session.link->is_read_only = admitted.is_read_only;
+  session.link->lacks_password = session.can_be_trusted && !session.is_trusted;
+  // Only self-heal completes the copies of a snapshot.
+  session.link->is_read_only =
+      admitted.is_read_only || (options_.is_snapshot && !session.is_trusted);
   session.link->squashes_root = admitted.squashes_root;
   return Void{};
 }

@@ -36,8 +36,8 @@ bool is_rejected(const OptionMap& options, std::string_view brick, const Applica
   const std::string* reject = find(options, "auth.addr.", brick, ".reject");
   // The list is copied, because the options can be replaced while a name is resolved.
   return reject != nullptr &&
-         address_list::matches(std::string(*reject), {applicant.host, applicant.subdir},
-                               has_address);
+         address_list::matches(std::string(*reject),
+                               {applicant.host, applicant.subdir.value_or("")}, has_address);
 }
 
 Verdict judge_address(const OptionMap& options, std::string_view brick, const Applicant& applicant,

@@ -19,9 +19,10 @@ namespace ashlar::server {
 struct Applicant {
   std::string host;        ///< Numeric address; empty for unix sockets.
   std::uint16_t port = 0;  ///< 0 for unix sockets.
-  std::string subdir;      ///< "/" when the whole volume is mounted.
-  std::string username;
-  std::string password;
+  /// "/" when the whole volume is mounted. It has no value before the client has named one.
+  std::optional<std::string> subdir = {};
+  std::string username = {};
+  std::string password = {};
   std::optional<std::string> certified_name = {};  ///< The common name of its TLS certificate.
   std::string key = {};  ///< Of its credential; empty if it has shown none.
   bool is_on_own_host = false;

@@ -163,7 +163,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
       !admitted || !authorization.is_allowed) {
     post_client_event("CLIENT_AUTH_REJECT", connection, *session);
     if (!admitted) return admitted;
-    if (const std::string reason = refuse_host(connection, authorization); !reason.empty())
+    if (const std::string reason = refuse_host(connection.peer(), authorization); !reason.empty())
       answer.set_text(handshake_keys::refusal, reason);
     return raise(Errno::acces, "Authentication failed");
   }
@@ -323,11 +323,11 @@ Authorization Server::authorize(Connection& connection, Session& session,
 }
 
 /// Logs and remembers why the address does not admit the client, and returns that reason. It is
-/// empty if something else has refused the client, or if glusterd has not written the volfile.
-std::string Server::refuse_host(const Connection& connection, const Authorization& refused) {
+/// empty if something else has refused the client.
+std::string Server::refuse_host(const PeerAddress& peer, const Authorization& refused) {
   using Cause = RefusedClient::Cause;
-  const std::string &host = connection.peer().host, &volume = options_.volume_name;
-  if (!refused.address || volume.empty()) return "";
+  const std::string &host = peer.host, &volume = options_.volume_name;
+  if (!refused.address) return "";
   RefusedClient client{.cause = Cause::unlisted_host,
                        .reason = refusals::of_unlisted_host(volume, host),
                        .host = host};
@@ -338,8 +338,29 @@ std::string Server::refuse_host(const Connection& connection, const Authorizatio
     client.cause = Cause::unprivileged_port;
     client.reason = refusals::of_unprivileged_port(volume, host);
   }
+  if (volume.empty())  // glusterd has not written this volfile
+    client.reason = fmt::format(
+        "the server does not admit the host {}; see the options auth.addr.{}.allow, .reject and "
+        "rpc-auth-allow-insecure in its volfile",
+        host, auth_name(*children().front()));
   if (refused_hosts_.record(host, client, lane().now())) log_.warning("{}", client.reason);
   return client.reason;
+}
+
+/// RDMA lends memory to a peer before its handshake, so the address must decide alone. It admits
+/// whoever the handshake could admit without a certificate. Suspends.
+bool Server::may_connect(const PeerAddress& peer) {
+  const std::string brick = auth_name(*children().front());
+  // The processes with the password run on the nodes, which only glusterd can name.
+  const bool knows_nodes = !options_.volume_name.empty();
+  if (knows_nodes ? address_list::matches(auto(options_.nodes), {peer.host}, resolves_to)
+                  : raw_options_.contains("auth.login." + brick + ".allow"))
+    return true;
+  const Applicant applicant{.host = peer.host, .port = peer.port};
+  const Verdict verdict =
+      judge_address(raw_options_, brick, applicant, options_.allow_insecure, resolves_to);
+  if (verdict != Verdict::accept) refuse_host(peer, {.address = verdict});
+  return verdict == Verdict::accept;
 }
 
 /// Unlike a client, a brick must have the volume's credentials. May suspend.

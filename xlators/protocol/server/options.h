@@ -46,7 +46,8 @@ struct Options {
   std::string partner, partner_name, pair_id;
   Seconds partner_timeout{lag::default_ping_timeout_s};
   std::string generation;
-  std::string volume_name;
+  std::string volume_name, nodes;
+  bool is_snapshot = false;
   std::string brick_id;
   std::string place;
   std::string replicas;
@@ -126,6 +127,8 @@ struct Options {
       key("ashlar.replicas", &Options::replicas, "The names of the bricks in this brick's set"),
       key(admission::volume_option, &Options::volume_name,
           "Set by glusterd: the volume that the remedy of a refusal names"),
+      key(admission::nodes_option, &Options::nodes, "Set by glusterd: the names of the nodes"),
+      key("ashlar.is-snapshot", &Options::is_snapshot, "Only the pool's processes may write"),
       key("ashlar.brick-id", &Options::brick_id, "The ID that a connection must be meant for"),
       key("ashlar.place", &Options::place,
           "The translators that a client must have above the brick"),

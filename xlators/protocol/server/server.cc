@@ -105,6 +105,7 @@ Result<Void> Server::init() {
   TRY(tls_, load_options<TlsOptions>(raw_options_, name()));
   TransportOptions to_clients = transport_options(options_);
   to_clients.tls = certificates_for(options_, tls_);
+  to_clients.may_connect = [this](const PeerAddress& peer) { return may_connect(peer); };
   TRY(rules_, admission::Rules::decode(options_.admission_rules));
   watch_expiry();
   rpc_ = std::make_unique<RpcServer>(lane(), name(), connection_options, to_clients);
@@ -223,7 +224,7 @@ void Server::check_sessions_again() {
         authorize(*connection, *session, auth_name(*session->brick));
     // The session may have ended meanwhile.
     if (authorization.is_allowed || !connection->is_open()) continue;
-    refuse_host(*connection, authorization);
+    refuse_host(connection->peer(), authorization);
     log_.warning("client {} from {} is not allowed any more, disconnecting", session->client->uid(),
                  connection->peer().text);
     post_client_event("CLIENT_AUTH_REJECT", *connection, *session);

@@ -167,7 +167,8 @@ class Server final : public Xlator,
   Result<Void> fence(const Connection& connection, const std::string& identity);
   Result<Void> fence_predecessors(const Session& successor);
   Authorization authorize(Connection& connection, Session& session, std::string_view brick) const;
-  std::string refuse_host(const Connection& connection, const Authorization& refused);
+  std::string refuse_host(const PeerAddress& peer, const Authorization& refused);
+  bool may_connect(const PeerAddress& peer);
   bool is_brick_of_volume(const Applicant& applicant) const;
   PeerLink::Settings link_settings() const;
   void configure_relay(PeerBricks peers);

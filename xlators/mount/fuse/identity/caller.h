@@ -4,7 +4,7 @@
 // against the current ones. For an ordinary process the bricks have all they need: uid, gid and
 // groups. For a process with capabilities, in a user namespace, or not visible in /proc they do
 // not, so the mount tells them which checks the kernel has made (protocol/caller_flags.h). Without
-// the mount option `acl` the kernel knows no ACLs; the bricks then enforce them for every process,
+// MountOptions::acl the kernel knows no ACLs; the bricks then enforce them for every process,
 // and the mount repeats a refused request if the process has the capability to override them.
 //
 // With the mount option `idmap`, the kernel sends ids only with the requests that create an object,

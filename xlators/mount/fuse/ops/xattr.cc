@@ -68,8 +68,12 @@ Result<Void> getxattr(Request& request, fuse_ino_t id, const char* raw_name, std
                        {reinterpret_cast<const char*>(gfid.bytes.data()), gfid.bytes.size()}, size);
   }
   if (name == "glusterfs.gfid.string") return reply_sized(request, inode->gfid().text(), size);
-  TRY(const Getxattr::Reply reply, read_xattrs(request, id, std::move(inode), std::string(name)));
-  const DictValue* value = reply.dict.find(name);
+  const Result<Getxattr::Reply> reply =
+      read_xattrs(request, id, std::move(inode), std::string(name));
+  // ZFS has no ACLs by default. The kernel would refuse every access after this error.
+  if (!reply && reply.error() == Errno::opnotsupp && is_acl_xattr(name)) return fail(Errno::nodata);
+  if (!reply) return std::unexpected(reply.error());
+  const DictValue* value = reply->dict.find(name);
   if (!value) return fail(Errno::nodata);
   return reply_sized(request, front::shown_value(name, *value), size);
 }
