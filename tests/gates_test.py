@@ -122,7 +122,7 @@ class Tidy(unittest.TestCase):
         self.assertIn("lower PROCESS_KEYS_MAX to 1", next(tidy.check_process_keys(files, 2)))
 
     def test_bounds_folders_and_the_overview(self):
-        for folder, count, expected in (("cli", 40, 0), ("cli", 41, 1), ("core", 41, 0)):
+        for folder, count, expected in (("cli", 40, 0), ("cli", 41, 1), ("core", 41, 1)):
             self.assertEqual(len(list(tidy.check_tree({f"{folder}/{n}.h": "" for n in range(count)}))), expected)
         for lines, expected in ((200, 0), (201, 1)):
             self.assertEqual(len(problems("\n" * lines, "ARCHITECTURE.md")), expected)

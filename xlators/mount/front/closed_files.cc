@@ -1,5 +1,7 @@
 #include "xlators/mount/front/closed_files.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <map>
@@ -20,13 +22,17 @@ constexpr std::size_t closed_files_slot = ledger::Ledger::slot_index - 2;
 /// The slot of a file, until its loss has been assigned to that process.
 struct LastWriter final : Slot {
   std::int32_t pid = 0;
+  pid_t group = -1;
 };
 
 /// The slot of the root, which protocol/client keeps in memory after a crash.
 struct UninformedWriters final : Slot {
   std::uint32_t crashes = 0;  ///< The Ledger::crashes that have been examined.
-  /// Each process with the time after which its pid may be that of another one.
-  std::map<std::int32_t, Nanos> until;
+  struct Writer {
+    pid_t group = -1;
+    Nanos until{0};  ///< After this time, its numbers may be those of other processes.
+  };
+  std::map<std::int32_t, Writer> by_pid;
 };
 
 /// A brick that is down cannot vouch for its unsynced changes.
@@ -63,7 +69,7 @@ std::vector<InodePtr> assign_losses(Graph& graph, UninformedWriters& writers) {
         file.is_dir() ? nullptr : file.slots().get<LastWriter>(closed_files_slot);
     if (writer == nullptr || writer->pid == 0 || file.open_fds() > 0 || !has_lost_data(graph, file))
       return;
-    writers.until[std::exchange(writer->pid, 0)] = graph.lane().now() + memory;
+    writers.by_pid[std::exchange(writer->pid, 0)] = {writer->group, graph.lane().now() + memory};
     lost.emplace_back(&file);
   });
   return lost;
@@ -72,7 +78,12 @@ std::vector<InodePtr> assign_losses(Graph& graph, UninformedWriters& writers) {
 }  // namespace
 
 Result<Void> report_closed_files(Graph& graph, Inode& file, std::int32_t pid, const Log& log) {
-  if (!file.is_dir()) file.slots().get_or_make<LastWriter>(closed_files_slot).pid = pid;
+  const pid_t group = pid > 0 ? ::getpgid(pid) : -1;
+  if (!file.is_dir()) {
+    LastWriter& writer = file.slots().get_or_make<LastWriter>(closed_files_slot);
+    writer.pid = pid;
+    writer.group = group;
+  }
   const InodePtr root = graph.inodes().root();
   const ledger::Ledger* const of_root = ledger::Ledger::find(*root);
   if (of_root == nullptr || of_root->crashes == 0) return Void{};
@@ -82,9 +93,14 @@ Result<Void> report_closed_files(Graph& graph, Inode& file, std::int32_t pid, co
     if (!lost.empty()) log.error("bricks went down before some closed files were on their disks");
     log_paths(graph, lost, log);
   }
-  const auto owed = writers.until.extract(pid);
-  if (owed.empty() || owed.mapped() < graph.lane().now()) return Void{};
-  return fail(Errno::io, {}, "files that this process has closed earlier may be lost");
+  std::erase_if(writers.by_pid,
+                [&](const auto& one) { return one.second.until < graph.lane().now(); });
+  // The commands of a script share a process group, so the next one hears of those that have ended.
+  const auto is_owed = [&](const auto& one) {
+    return one.first == pid || (group > 0 && one.second.group == group && ::getpgid(one.first) < 0);
+  };
+  if (std::erase_if(writers.by_pid, is_owed) == 0) return Void{};
+  return fail(Errno::io, {}, "files that this process or its script has closed may be lost");
 }
 
 /// The bricks know the paths, unless they are down or have lost the files. Suspends.

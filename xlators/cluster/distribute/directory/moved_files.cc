@@ -121,17 +121,19 @@ Result<std::optional<Iatt>> ReaddirFops::find_suspect(const Call& call, const Lo
 /// Whether a file may have left a subvolume since a listing began whose state is lost. That listing
 /// may have omitted or repeated it. Suspends; cost 1 round trip, and a lookup of each removed name
 Result<bool> ReaddirFops::have_files_moved(Call& call, const FdPtr& fd, ListedNames& shown) {
-  const Nanos period = (lane().now() - shown.began_at()) * 65 / 64 + std::chrono::seconds(1);
+  const auto elapsed = [&] { return (lane().now() - shown.began_at()) * 65 / 64; };
+  const Nanos period = elapsed() + std::chrono::seconds(1);
   Readdirp ask{.fd = fd, .size = 1024};
   ask.xdata.set_int(removed_names::key, -period.count());
-  for (const auto& answer :
-       parallel(all_, [&](Child child) { return send(call, ask, child, 0); })) {
+  const auto answers = parallel(all_, [&](Child child) { return send(call, ask, child, 0); });
+  const Nanos needed = std::min(period, elapsed());
+  for (const auto& answer : answers) {
     TRY(const auto reply, unless_gone(answer));
     const auto text = reply ? reply->xdata.get_bytes(removed_names::key) : std::nullopt;
     const auto report = removed_names::Report::decode(text.value_or(""));
     if (!report) continue;
-    // The brick has restarted, or has forgotten its earlier removals.
-    if (report->period < period) {
+    // The brick has restarted since the listing began, or has forgotten its earlier removals.
+    if (report->period < needed) {
       TRY_VOID(directories_.refresh_layout(call, inodes().root()));  // reads the commit hash
       if (context_.commit_hash != 0 || !options_.classes.empty()) return true;
     }

@@ -236,6 +236,15 @@ Result<Void> mark_checkpointed_state(const Brick& brick, const Gfid& gfid, const
   return store_synced_mark(file, old, *point, std::nullopt);
 }
 
+Result<Void> carry_checksum_over(const Node& file, std::uint64_t step) {
+  TRY(std::optional<SyncMark> mark, read_sync_mark(file));
+  if (!mark || !mark->tail_checksum) return Void{};
+  TRY(const SyncPoint point, read_current_point(file));
+  *mark->tail_checksum += tail_checksum::of_state(point.version + step, point.size) -
+                          tail_checksum::of_state(point.version, point.size);
+  return store_mark(file, *mark);
+}
+
 Result<Void> mark_fragment_overwritten(const Node& file, const SyncPoint& base) {
   TRY(const std::optional<SyncMark> old, read_sync_mark(file));
   SyncMark mark = old.value_or(SyncMark{});

@@ -60,6 +60,9 @@ Result<Void> add_left_behind(const Node& file, std::uint64_t bricks);
 /// Before the data version rises without a write: if the fragment is on the disk, records its
 /// state as synced. A brick that loses the new version can then be seen to have the same data.
 Result<Void> mark_checkpointed_state(const Brick& brick, const Gfid& gfid, const Node& file);
+/// Before the data version rises by `step` without a write: makes the checksum of the unsynced
+/// writes fit the new version.
+Result<Void> carry_checksum_over(const Node& file, std::uint64_t step);
 /// After a write has left the fragment with other bytes than its version says: keeps clients
 /// from using the fragment until heal or a rollback has repaired it.
 Result<Void> mark_fragment_failed(const Node& file);

@@ -33,8 +33,11 @@ Result<Void> prepare_version_change(const Brick& brick, const Target& target, co
   const std::uint64_t targets = targets_in(xdata);
   const std::optional<std::uint64_t> left_behind = left_behind_in(xdata);
   if ((targets == 0 && !left_behind) || step.size() != sizeof(ChangeRecord::Version)) return Void{};
-  if (from_big_endian(step.substr(0, 8)) != 0 && S_ISREG(target.before().st_mode))
+  if (const std::uint64_t data_step = from_big_endian(step.substr(0, 8));
+      data_step != 0 && S_ISREG(target.before().st_mode)) {
     TRY_VOID(mark_checkpointed_state(brick, target.gfid(), target.node()));
+    TRY_VOID(carry_checksum_over(target.node(), data_step));
+  }
   // An object that never becomes dirty is spared the xattr, which would not fit in its inode.
   const bool is_recorded = left_behind != 0 || counters.contains(disperse_keys::dirty);
   if (from_big_endian(step.substr(8)) != 0)

@@ -69,30 +69,25 @@ TEST_F(WholeFragmentsTest, ANewFileIsNotRolledBack) {
 }
 
 /// With a brick down, the data version also rises without a write.
-TEST_F(WholeFragmentsTest, AFileThatWasWrittenWithoutABrickIsNotRolledBack) {
-  for (const NewFileWriter& write : std::vector<NewFileWriter>{append_in_pieces, rewrite_the_header,
-                                                               leave_holes, cut_the_end_off})
-    for (const bool stops_first : {true, false})
-      REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
-        Scene scene(group);
-        if (stops_first) group.stop(2);
-        this_fiber::sleep_for(1s);
-        make_file(scene.client, "new", "");
-        FdPtr fd = open_file(scene.client, "new");
-        std::string content = write(scene.client, fd);
-        if (!stops_first) group.stop(2);
-        this_fiber::sleep_for(1s);
-        ASSERT_TRUE(scene.client.write(fd, content.size(), "end"));
-        ASSERT_TRUE(scene.client.send(Flush{.fd = std::move(fd)}));
-        this_fiber::sleep_for(2s);  // the client releases its lock
-        for (const std::size_t brick : {0U, 1U}) group.network.cut(SimGroup::host(brick));
-        for (const std::size_t brick : {0U, 1U}) group.cut_power(brick);
-        scene.stop_client();
-        group.start_all();
-        content += "end";
-        EXPECT_TRUE(read_anew(group, "new") == content.substr(0, 1 << 20))
-            << content.size() << " " << stops_first;
-      }));
+TEST_F(WholeFragmentsTest, AFileThatWasTruncatedWithoutABrickIsNotRolledBack) {
+  for (const std::size_t size : {2500U, 2048U, 9000U})
+    REQUIRE_BRICKS(simulate(1, small_group, [&](SimGroup& group) {
+      Scene scene(group);
+      group.stop(2);
+      this_fiber::sleep_for(1s);
+      make_file(scene.client, "new", "");
+      FdPtr fd = open_file(scene.client, "new");
+      std::string content = append_in_pieces(scene.client, fd);
+      this_fiber::sleep_for(3s);  // the client releases its lock
+      ASSERT_TRUE(scene.client.send(Ftruncate{.fd = fd, .offset = size}));
+      ASSERT_TRUE(scene.client.send(Flush{.fd = std::move(fd)}));
+      for (const std::size_t brick : {0U, 1U}) group.network.cut(SimGroup::host(brick));
+      for (const std::size_t brick : {0U, 1U}) group.cut_power(brick);
+      scene.stop_client();
+      group.start_all();
+      content.resize(size);
+      EXPECT_TRUE(read_anew(group, "new") == content) << size;
+    }));
 }
 
 TEST_F(WholeFragmentsTest, ACopyWithinTheVolumeIsNotRolledBack) {
