@@ -1,7 +1,7 @@
 nlohmann_json_dep = dependency('nlohmann_json', version: '>=3.11')
 
 # The RPC library carries these objects, because every user of them links that library.
-protocol_sources = files('credentials/admission.cc', 'heal.cc', 'local_file.cc')
+protocol_sources = files('credentials/admission.cc', 'heal.cc', 'local_file.cc', 'net/address_range.cc')
 
 # Bricks and clients must evaluate permissions alike.
 permissions_sources = files('permissions.cc')

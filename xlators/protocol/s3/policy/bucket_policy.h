@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/result.h"
+#include "protocol/net/address_range.h"
 #include "xlators/protocol/s3/policy/patterns.h"
 
 namespace ashlar::s3 {
