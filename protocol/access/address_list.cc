@@ -1,13 +1,11 @@
 #include "protocol/access/address_list.h"
 
-#include <arpa/inet.h>
 #include <fnmatch.h>
 
 #include <algorithm>
-#include <array>
-#include <cstdint>
 
 #include "core/text/text_parts.h"
+#include "protocol/net/address_range.h"
 
 namespace ashlar::address_list {
 namespace {
@@ -28,32 +26,6 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
     text.remove_prefix(end + 1);
   }
   return parts;
-}
-
-/// Parses an IPv4 or IPv6 address into `bytes`. Returns false if the text is neither.
-bool parse_address(std::string_view text, std::array<std::uint8_t, 16>& bytes, bool& is_v4) {
-  const std::string copy(text);
-  bytes = {};
-  is_v4 = ::inet_pton(AF_INET, copy.c_str(), bytes.data()) == 1;
-  return is_v4 || ::inet_pton(AF_INET6, copy.c_str(), bytes.data()) == 1;
-}
-
-bool in_range(std::string_view range, std::string_view address) {
-  const std::size_t slash = range.find('/');
-  std::array<std::uint8_t, 16> net, host;
-  bool net_v4, host_v4;
-  if (!parse_address(range.substr(0, slash), net, net_v4) ||
-      !parse_address(address, host, host_v4) || net_v4 != host_v4)
-    return false;
-  unsigned bits = 0;
-  if (!parse_whole(range.substr(slash + 1), bits) || bits > (net_v4 ? 32 : 128)) return false;
-  for (std::size_t i = 0; bits > 0; ++i) {
-    const unsigned taken = std::min(bits, 8u);
-    const auto mask = static_cast<std::uint8_t>(0xff00u >> taken);
-    if ((net[i] & mask) != (host[i] & mask)) return false;
-    bits -= taken;
-  }
-  return true;
 }
 
 /// Returns the addresses of one list entry, "/dir(a|b)" or "a", if it applies to the directory.
@@ -80,15 +52,12 @@ bool entry_matches(std::string_view entry, const std::string& address,
   if (entry.starts_with('!')) return !entry_matches(entry.substr(1), address, has_address);
   if (entry == "*") return true;
   if (address.empty()) return false;
-  if (entry.find('/') != std::string_view::npos) return in_range(entry, address);
-  const std::string pattern(entry);
-  if (::fnmatch(pattern.c_str(), address.c_str(), 0) == 0) return true;
-  std::array<std::uint8_t, 16> bytes, other;
-  bool is_v4, other_v4;
-  if (parse_address(entry, bytes, is_v4))
-    return parse_address(address, other, other_v4) && is_v4 == other_v4 && bytes == other;
-  if (pattern.find_first_of("*?[") != std::string::npos) return false;
-  return has_address(pattern, address);
+  if (const std::optional<AddressRange> range = AddressRange::parse(entry))
+    return range->contains(address);
+  const std::string name(entry);
+  if (entry.find_first_of("*?[/") == std::string_view::npos)
+    return entry == address || has_address(name, address);
+  return ::fnmatch(name.c_str(), address.c_str(), 0) == 0;
 }
 
 std::vector<std::string_view> entries_of(std::string_view list) { return split(list, ","); }
