@@ -80,7 +80,7 @@ LARGE_CLASSES = {
 }
 
 # A key that the page of extensions does not list is a hidden interface within one process. Do not raise the number.
-PROCESS_KEYS_MAX = 71
+PROCESS_KEYS_MAX = 70
 EXTENSIONS_PAGE = "docs/internals/protocol-extensions.md"
 OWN_KEY = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
 

@@ -45,7 +45,7 @@ def _measure(form: str, box: Any, options: Namespace) -> Values:
     client = client_for(node, options)
     sides = []
     for number, is_on in enumerate(SETTINGS):
-        setting = ("cluster.atomic-names", "on" if is_on else "off")
+        setting = ("debug.name-records", "on" if is_on else "off")
         volume = DiskVolume.on_disks(node, form, options=[setting], name=f"vol{number}")
         mount = client.mount(node, volume.name)
         volume.wait_for_bricks(mount, len(volume.bricks))

@@ -12,10 +12,8 @@ namespace ashlar::glusterd {
 std::string why_names_are_not_atomic(const Volume& volume, const std::vector<PoolMember>& members,
                                      std::span<const Brick> set) {
   if (volume.type != VolumeType::replicate && volume.type != VolumeType::disperse) return "";
-  const auto is_on = [&](const char* key) {
-    return parse_boolean(effective_value(volume, key)) == true;
-  };
-  if (!is_on("cluster.atomic-names")) return "cluster.atomic-names is off";
+  if (parse_boolean(effective_value(volume, "debug.name-records")) == false)
+    return "debug.name-records is off";
   const bool needs_lead = has_lead(volume, geometry_of(volume, set.front()));
   if (!needs_lead && volume.thin_arbiters.empty() && 2 * write_quorum(volume) <= std::ssize(set))
     return "cluster.quorum-type does not require a majority of the replicas";

@@ -68,10 +68,6 @@ ASHLAR_KEY(setattr_keys, no_linkto, "ashlar.setattr-no-linkto", flag, request, n
 /// file and a linkto file do. Needs compound_keys::has_steps.
 ASHLAR_KEY(setattr_keys, no_sticky, "ashlar.setattr-no-sticky", flag, request, neutral)
 
-/// In an OPEN, within the client: quick-read keeps the file's content for this fd, so the file need
-/// not be opened on the bricks in order to be read.
-ASHLAR_KEY(open_keys, content_is_here, "ashlar.content-is-here", flag, process, neutral)
-
 /// In an XATTROP, with the value 1: the increment depends on a value that the caller has read.
 /// After an interrupted change the replicas may differ. Replicate and disperse then heal them, add
 /// nothing and fail with EAGAIN, so that the caller reads the value again. Distribute ignores the

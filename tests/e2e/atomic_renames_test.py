@@ -239,12 +239,15 @@ def test_health_says_why_renames_are_not_atomic(box):
 
     (node.mount(node, volume.name) / "made").mkdir()
     assert reason() is None
-    older = node.mount(node, volume.name, "xlator-option=*-replicate-*.ashlar.atomic-names=off")
+    older = node.mount(node, volume.name, "xlator-option=*-replicate-*.ashlar.name-records=off")
     assert f"pid {older.client_pid()} " in reason()
     older.unmount()
     wait_for("the bricks to notice the unmount", lambda: reason() is None)
     volume.set("features.trash", "on")
     assert reason() is None
-    for key, value in ("cluster.quorum-type", "none"), ("cluster.atomic-names", "off"):
+    assert "has no effect" in node.gluster("volume", "set", volume.name, "cluster.atomic-names", "off").stderr
+    (node.mount(node, volume.name, "xlator-option=*-replicate-*.ashlar.atomic-names=off") / "too").mkdir()
+    assert reason() is None
+    for key, value in ("cluster.quorum-type", "none"), ("debug.name-records", "off"):
         volume.set(key, value)
         assert f"not atomic in volume vol, because {key} " in node.gluster("health", check=False).stdout

@@ -750,7 +750,7 @@ def test_pages_of_a_young_file_stay_cached_under_a_delegation(box):
     assert _by_read(reader / "file") == b"b" * 4096
 
 
-def test_flush_behind_and_lazy_open_apply_when_set(box):
+def test_flush_behind_applies_when_set_and_lazy_open_does_not(box):
     """Statement 18."""
     options = (("performance.flush-behind", "on"), ("performance.lazy-open", "on"), *LONG_CONTENT)
     volume = _volume(box, "single", options)
@@ -763,4 +763,4 @@ def test_flush_behind_and_lazy_open_apply_when_set(box):
     with _opened(mount / "small") as fd:
         (other / "small").unlink()
         assert os.read(fd, 10) == b"data"
-        expect_errno((errno.ENOENT, errno.ESTALE), fcntl.flock, fd, fcntl.LOCK_EX)
+        fcntl.flock(fd, fcntl.LOCK_EX)

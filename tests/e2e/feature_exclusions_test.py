@@ -13,7 +13,7 @@ NOT_RESUMED = "performance.delegations is write, which switches off the resumpti
 # A value other than the default, for the options that "on" does not change.
 CHANGED = {
     "features.ctime": "off", "ctime.noatime": "off", "client.send-gids": "off", "cluster.eager-lock": "off",
-    "performance.write-behind": "off", "performance.quick-read": "off", "performance.open-behind": "off",
+    "performance.write-behind": "off",
     "locks.mandatory-locking": "file", "debug.error-gen": "posix", "features.recycle-days": "7",
     "storage.create-mask": "0755", "storage.create-directory-mask": "0755",
     "storage.force-create-mode": "0600", "storage.force-directory-mode": "0700",
@@ -35,7 +35,6 @@ def notes(volume, verb, *words):
 @timeout(240)
 def test_every_option_of_the_table_prints_its_note(box):
     volume = new_volume(box.node(), form=("replica", "3"), bricks=3, start=False, options=(WRITE,))
-    volume.set("performance.lazy-open", "on")
     checked = 0
     ending_delegations = {one.cause.partition("=")[0] for one in SOURCE["exclusions"]() if one.feature == "delegations"}
     for feature, cause, needs in SOURCE["exclusions"]():

@@ -10,7 +10,7 @@ from lib.case import expect_errno, timeout
 from lib.shell import wait_for
 from lib.volume import Volume
 
-UNCACHED = [(f"performance.{name}", "off") for name in ("write-behind", "quick-read", "open-behind")]
+UNCACHED = [(f"performance.{name}", "off") for name in ("write-behind", "quick-read")]
 
 # Reads "lock" or "write TEXT" from each line, and answers with an errno or 0.
 PROGRAM = """

@@ -54,7 +54,7 @@ struct Shape {
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
   bool has_bitrot = false;
   bool has_streams = false;    ///< Writes that extend a file are pipelined, and all are relayed.
-  bool is_non_atomic = false;  ///< cluster.atomic-names is off.
+  bool is_non_atomic = false;  ///< debug.name-records is off.
   bool needs_first_brick = false;  ///< Two replicas have cluster.quorum-type auto.
   /// The bricks store their xattrs in the user form, and applications make no symbolic links.
   bool has_user_xattrs = false;

@@ -79,7 +79,7 @@ void Volume::set_features() {
                                        : shape_.has_read_delegations ? "read"
                                                                      : "off";
   if (!shape_.has_caches)
-    for (const char* cache : {"write-behind", "open-behind", "quick-read", "stat-prefetch"})
+    for (const char* cache : {"write-behind", "quick-read", "stat-prefetch"})
       options[std::string("performance.") + cache] = "off";
   if (shape_.is_sharded) {
     options["features.shard"] = "on";
@@ -97,7 +97,7 @@ void Volume::set_features() {
     options["cluster.relay-writes"] = "always";
     overrides_.push_back({"*-replicate-*", "ashlar.relay-min-size", "1"});
   }
-  if (shape_.is_non_atomic) options["cluster.atomic-names"] = "off";
+  if (shape_.is_non_atomic) options["debug.name-records"] = "off";
   if (shape_.has_clones) overrides_.push_back({"*-dht", "ashlar.clone-min-size", "1"});
 }
 

@@ -72,8 +72,8 @@ struct Options {
       key("self-heal-window-size", &Options::heal_window,
           "Blocks of 128 KiB that a heal locks and rebuilds at a time")
           .range(1, 1024),
-      key("ashlar.atomic-names", &Options::has_atomic_names,
-          "Agree on each change of names with the bricks that keep records"),
+      key("ashlar.name-records", &Options::has_atomic_names,
+          "For tests: off changes names without a record on the bricks, as GlusterFS does"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal small files, and directories that lack few names, under a single lock"),
       key("optimistic-change-log", &Options::optimistic,

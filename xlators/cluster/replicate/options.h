@@ -138,8 +138,8 @@ struct Options {
           .range(1, 64),
       key("shd-wait-qlength", &Options::heal_queue_length, "Heals of a brick that may wait")
           .range(1, 655536),
-      key("ashlar.atomic-names", &Options::has_atomic_names,
-          "Agree on each change of names with the bricks that keep records"),
+      key("ashlar.name-records", &Options::has_atomic_names,
+          "For tests: off changes names without a record on the bricks, as GlusterFS does"),
       key("ashlar.heal-at-once", &Options::heals_at_once,
           "Heal a small file's data and attributes under a single lock"),
       key("locking-scheme", &Options::locking_scheme, "full or granular").one_of("full|granular"),

@@ -1,6 +1,6 @@
 // performance/quick-read: fetches small files with their lookup, and serves reads from memory.
 //
-// Place     client graph, one child; above open-behind, so that such a file need not be opened.
+// Place     client graph, one child.
 // Promise   a reader gets what the file held at most cache-timeout ago, and every change that this
 //           client made to it. After a lock, or a lookup without may-be-old (one accompanies every
 //           open), it gets what the file held at that moment. After cache-timeout, the same mtime,
@@ -64,9 +64,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
 
   using EveryFopXlator<QuickRead>::fop;
   Result<Lookup::Reply> fop(Call& call, Lookup& op) override;
-  Result<Open::Reply> fop(Call& call, Open& op) override;
   Result<Read::Reply> fop(Call& call, Read& op) override;
-  Result<Fstat::Reply> fop(Call& call, Fstat& op) override;
   Result<Readdirp::Reply> fop(Call& call, Readdirp& op) override;
   /// A whole small file is cheaper to read here and to write than to clone, which locks both files.
   Result<CopyFileRange::Reply> fop(Call& call, CopyFileRange& op) override {
@@ -119,12 +117,6 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   void dump(StateDump& out) const override;
 
  private:
-  /// The content that was cached when an fd was opened.
-  struct Kept final : Slot {
-    explicit Kept(const Content& content) : bytes(content.bytes), stat(content.stat) {}
-    IoBuf bytes;
-    Iatt stat;
-  };
   /// Marks a file as being changed by this client while the object exists.
   class Change {
    public:
@@ -184,14 +176,6 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   bool may_fetch(const KnownFile& file, bool from_start) const;
   void fetch(Call& call, const InodePtr& inode);
   static Read::Reply serve(const IoBuf& bytes, const Iatt& stat, const Read& op);
-  /// If the fop failed because the file is gone, returns the content that the fd kept; else null.
-  template <class Reply>
-  const Kept* kept_for(const Result<Reply>& outcome, const FdPtr& fd) const {
-    const Kept* kept = is_gone(outcome) && fd ? fd->slots().get<Kept>(index()) : nullptr;
-    // The lookup that accompanied the open may have found a newer version.
-    const KnownFile* file = kept ? known(*fd->inode()) : nullptr;
-    return file && kept->stat.ctime < file->newest_ctime() ? nullptr : kept;
-  }
 
   Options options_;
   Contents contents_;
@@ -283,33 +267,7 @@ Result<Read::Reply> QuickRead::fop(Call& call, Read& op) {
     return serve(content.bytes, content.stat, op);
   }
   ++misses_;
-  Result<Read::Reply> reply = every(call, op);
-  if (const Kept* kept = kept_for(reply, op.fd)) return serve(kept->bytes, kept->stat, op);
-  return reply;
-}
-
-/// If the content is cached, open-behind need not open the file at the bricks. Another client can
-/// then remove the file for good, so the fd keeps its own reference to the content.
-Result<Open::Reply> QuickRead::fop(Call& call, Open& op) {
-  const bool only_reads = (op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) == O_RDONLY;
-  if (options_.pass_through || !only_reads || !op.loc.inode) return every(call, op);
-  const KnownFile* file = known(*op.loc.inode);
-  if (!file || !contents_.is_fresh(*file, lane().now())) return every(call, op);
-  auto kept = std::make_unique<Kept>(*file->content());
-  op.xdata.set_uint(open_keys::content_is_here, 1);
-  Result<Open::Reply> reply = every(call, op);
-  op.xdata.erase(open_keys::content_is_here);
-  if (reply && reply->fd) reply->fd->slots().put(index(), std::move(kept));
-  return reply;
-}
-
-Result<Fstat::Reply> QuickRead::fop(Call& call, Fstat& op) {
-  Result<Fstat::Reply> reply = every(call, op);
-  const Kept* kept = kept_for(reply, op.fd);
-  if (!kept) return reply;
-  Fstat::Reply last{.stat = kept->stat};
-  last.stat.nlink = 0;
-  return last;
+  return every(call, op);
 }
 
 /// Returns the file if its content is fresh, and may suspend to fetch it. Returns null if the read

@@ -18,7 +18,7 @@ class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterf
     adapt_client = [this, add_taps = adapt_client](GraphSpec& spec) {
       for (XlatorSpec& one : spec)
         if (one.type == "cluster/replicate" || one.type == "cluster/disperse")
-          one.options["ashlar.atomic-names"] = mounts_older_client ? "off" : "on";
+          one.options["ashlar.name-records"] = mounts_older_client ? "off" : "on";
       add_taps(spec);
     };
     run(GetParam(), [&] {

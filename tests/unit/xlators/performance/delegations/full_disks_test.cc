@@ -68,7 +68,7 @@ TEST_P(PartialMkdirTest, AFailedMkdirIsRolledBack) {
 }
 
 TEST_P(PartialMkdirTest, WithoutRecordsTheErrorSaysThatTheOutcomeIsUnknown) {
-  volume.options["cluster.atomic-names"] = "off";
+  volume.options["debug.name-records"] = "off";
   after_mkdirs([&](App&) {
     for (const Error& error : errors)
       EXPECT_TRUE(error == Errno::notconn || error == Errno::io) << describe(error);

@@ -132,7 +132,7 @@ using ShardRemovalTest = ShardedTest;
 INSTANTIATE_TEST_SUITE_P(Layouts, ShardRemovalTest, testing::Values("replica3"));
 
 TEST_P(ShardRemovalTest, AShardThatOnlyAnAbsentBrickHasIsRemovedAfterItsReturn) {
-  volume.options["cluster.atomic-names"] = "off";  // or the brick would roll the creation back
+  volume.options["debug.name-records"] = "off";  // or the brick would roll the creation back
   volume.options["performance.write-behind"] = "off";
   share([&](App&, App& app) {
     write_at(app, "d/f4", block, "creates the directory of the shards");

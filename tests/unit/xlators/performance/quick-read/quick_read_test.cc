@@ -131,24 +131,6 @@ TEST_F(QuickReadTest, ASmallFileComesWithItsLookup) {
   });
 }
 
-TEST_F(QuickReadTest, AnOpenFileIsReadThoughAnotherMountRemovedIt) {
-  with_file({}, [&] {
-    ASSERT_TRUE(lookup());
-    auto opened = send(call, Open{.loc = Loc::of(inode(number)), .flags = O_RDONLY});
-    ASSERT_TRUE(opened);
-    this_fiber::sleep_for(seconds(5));  // it is not believed any more
-    number = 10;
-    child->on<Read>([](Call&, Read&) -> Result<Read::Reply> { return fail(Errno::stale); });
-    child->on<Fstat>([](Call&, Fstat&) -> Result<StatReply> { return fail(Errno::stale); });
-    auto reply = send(call, Read{.fd = opened->fd, .offset = 3, .size = 100});
-    ASSERT_TRUE(reply);
-    EXPECT_EQ(reply->data.to_string(), "tent");
-    EXPECT_EQ(send(call, Fstat{.fd = opened->fd})->stat.nlink, 0u);
-    const FdPtr other(new Fd(opened->fd->inode(), O_RDONLY));
-    EXPECT_EQ(send(call, Read{.fd = other, .size = 100}).error(), Errno::stale);
-  });
-}
-
 TEST_F(QuickReadTest, ALookupAfterARenameDoesNotGuessTheReplacedFile) {
   with_file({}, [&] {
     ASSERT_TRUE(lookup());
