@@ -81,7 +81,7 @@ LARGE_CLASSES = {
 
 # A key is a hidden interface within one process, unless its row has another direction or the page of extensions lists
 # it. Do not raise the number.
-PROCESS_KEYS_MAX = 71
+PROCESS_KEYS_MAX = 70
 EXTENSIONS_PAGE = "docs/internals/protocol-extensions.md"
 OWN_KEY = r"(?:[a-z]+\.)*ashlar\.[a-z][a-z0-9.-]*"
 
