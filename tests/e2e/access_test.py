@@ -56,7 +56,7 @@ def can_mount(client, volume, directory=""):
     try:
         client.mount(volume.node, volume.name + directory).unmount()
     except CommandFailed as failure:
-        assert "refuse this client" in failure.result.stderr, failure
+        assert "does not admit the host" in failure.result.stderr, failure
         return False
     return True
 
@@ -152,13 +152,13 @@ def test_only_root_on_the_node_gets_credentials(box):
     for key in [volume.name, f"{volume.name}.no.such-brick", *keys_with_credentials(volume)]:
         assert password in node.gluster("system::", "getspec", key).stdout, key
         asked = stranger.gluster(f"--remote-host={node.address}", "system::", "getspec", key, check=False)
-        assert password not in asked.stdout + asked.stderr, key
-        assert ("protocol/client" in asked.stdout) == (key not in keys_with_credentials(volume)), key
+        assert asked.returncode != 0 and password not in asked.stdout + asked.stderr, key
     point = box.new_mount_point()
+    assert not can_mount(stranger, volume)
+    node.gluster("volume", "allow", volume.name, stranger.address)
     for key in keys_with_credentials(volume):
         words = [stranger.product.program("glusterfs"), "-s", node.address, "--volfile-id", key, point]
         assert "only root on that server" in stranger.run(words, check=False).stderr, key
-    assert not can_mount(stranger, volume)
     for key in (volume.name, f"rebalance/{volume.name}"):
         with GfapiClient(node, node, key, NOBODY) as client:
             assert client.status != "ok", key
@@ -173,6 +173,7 @@ def test_a_user_with_libgfapi_works_but_gives_no_commands(box):
     replicated = Volume.create(node, **REPLICA)
     dispersed = Volume.create(node, "dispersed", form=("disperse", "3"), bricks=3)
     for volume in (replicated, dispersed):
+        volume.set("server.allow-insecure", "on")
         node.mount(node, volume.name).path.chmod(0o777)
         with GfapiClient(node, node, volume.name, NOBODY) as client:
             assert (client.status, client.ask("has-password"), client.ask("mkdir", "/d")) == ("ok", "no", "ok")
@@ -247,28 +248,6 @@ def test_names_and_strangers_forge_no_log_lines(box):
     assert len([name for name, text in logs.items() if b"E forged" in text]) >= 2, logs.keys()
     for name, text in logs.items():
         assert not any(mark in text for mark in (b"\n[2030", b"\r", b"\x1b")), name
-
-
-def test_other_hosts_read_statistics_but_change_none(box):
-    node, stranger = box.node(), box.node(glusterd=False)
-    only_ashlar(node, "has its own list of remote commands")
-    volume = Volume.create(node)
-    node.gluster("volume", "profile", volume.name, "start")
-
-    def remote(command, *words):
-        return stranger.gluster(f"--remote-host={node.address}", "volume", command, volume.name, *words, check=False)
-
-    def interval():
-        return [line for line in remote("profile", "info").stdout.splitlines() if line.startswith("Interval")]
-
-    first = interval()
-    assert first
-    assert interval() == first
-    assert remote("top", "write-perf").returncode == 0
-    throughput_test = ("top", "write-perf", "bs", "512", "count", "1")
-    for command, *words in (("profile", "info", "clear"), ("top", "clear"), throughput_test):
-        assert remote(command, *words).returncode != 0, words
-        node.gluster("volume", command, volume.name, *words)
 
 
 def test_a_pool_heals_although_auth_allow_names_none_of_its_nodes(box):

@@ -49,12 +49,30 @@ def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
     Volume.create(admin, "own", store=box.new_store(kind="dir"))
     ganesha = Ganesha(box, server, '"/"', 'FSAL { Name = GLUSTER; Hostname = "localhost"; Volume = "own"; }')
     try:
+        volumes[0].set("auth.allow", f"pool,/dir({admin.address})")
+        assert "gluster volume allow first" in admin.gluster("volume", "set", "first", "ganesha.enable", "on",
+                                                             check=False).stderr
+        volumes[0].set("auth.allow", admin.address)
         for volume in volumes:
             volume.set("ganesha.enable", "on")
         expect("first", "second")
         assert "features.cache-invalidation: on" in admin.gluster("volume", "info", "second").stdout
         (admin.mount(admin, "second") / "file").write_text("through NFS")
         assert admin.run(["nfs-cat", f"nfs://{server.address}/second/file?version=4"]).stdout == "through NFS"
+
+        client = box.node(glusterd=False)
+
+        def reads():
+            return client.run(["nfs-cat", f"nfs://{server.address}/second/file?version=4"], check=False).stdout != ""
+
+        volumes[1].set("auth.allow", "pool,10.98.0.77")
+        wait_for("the refusal of an unnamed host", lambda: not reads())
+        admin.gluster("volume", "allow", "second", "10.98.0.0/24")
+        wait_for("the admission of its network", reads)
+        volumes[1].set("auth.reject", client.address)
+        wait_for("the refusal of a rejected host", lambda: not reads())
+        volumes[1].reset("auth.reject")
+        wait_for("its admission", reads)
 
         admin.gluster("volume", "stop", "second")
         expect("first")
@@ -67,6 +85,6 @@ def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
         admin.gluster("volume", "stop", "second")
         admin.gluster("volume", "delete", "second")
         wait_for("the removal of the file",
-                 lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout == "export.first.conf\n")
+                 lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout == "clients.first.conf\nexport.first.conf\n")
     finally:
         ganesha.stop()

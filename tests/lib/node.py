@@ -132,7 +132,16 @@ class Node:
         done = self.run(argv, check=check, stdin=stdin, timeout_s=timeout_s)
         if xattr_form.is_user() and words[:2] == ("volume", "create") and done.returncode == 0:
             assert xattr_form.NOTE in done.stdout + done.stderr, "the volume does not have the user form"
+        if words[:2] == ("volume", "create") and done.returncode == 0 and not self.sandbox.keeps_default_access:
+            self._open_volume(words[2])
         return done
+
+    def _open_volume(self, name):
+        """A volume of other software gets the options that its upgrade needs."""
+        is_current = self.product is self.sandbox.ours
+        self.gluster("volume", "set", name, "auth.allow", "*")
+        if not is_current:
+            self.gluster("volume", "set", name, "server.allow-insecure", "on")
 
     # -- mounts ---------------------------------------------------------------------------------
 

@@ -26,6 +26,7 @@ class Sandbox:
         self.ours, self.theirs = ours, theirs
         self.nodes, self.mounts = [], []
         self.kind = kind
+        self.keeps_default_access = False  # otherwise each new volume admits every host
         self.address = address
         self._stores = itertools.count(1)
         self._points = itertools.count(1)
