@@ -3,6 +3,7 @@
 import contextlib
 import errno
 import fcntl
+import itertools
 import os
 import shutil
 from pathlib import Path
@@ -153,16 +154,30 @@ def test_the_kernels_server_exports_a_mount(box):
 
 class FailoverGanesha(Ganesha):
     text = (ROOT / "examples/failover/ganesha/ganesha.conf").read_text().replace("{", "{{").replace("}", "}}") \
-        .replace("/srv/data", "{folder}").replace("10.0.0.", "10.98.0.")
+        .replace("/srv/data", "{folder}").replace("10.0.0.", "10.98.0.").replace('Volume = "data"', 'Volume = "vol"')
+
+
+def test_the_failover_example_honors_acls(box):
+    volume, mount = box.mounted_volume()
+    run(["mkdir", "-m", "777", mount / "share", mount / "cluster"])
+    (mount / "share/file").write_text("text")
+    run(["setfacl", "-m", f"u:{USER}:-", mount / "share/file"])
+    server = FailoverGanesha(box, volume.node, mount.path)
+    try:
+        for version, (user, expected) in itertools.product((3, 4), ((USER + 1, "text"), (USER, ""))):
+            url = f"nfs://{volume.node.address}/data/file?version={version}&uid={user}&gid={user}"
+            assert volume.node.run(["nfs-cat", url], check=False).stdout == expected, url
+    finally:
+        server.stop()
 
 
 @timeout(1200)
-def test_version_4_keeps_its_lock_when_ganesha_moves_to_another_mount(box):
+def test_version_4_keeps_its_lock_when_ganesha_moves_to_another_server(box):
     require("nfs")
     volume, other = box.mounted_volume()
     node = volume.node
     run(["mkdir", "-m", "777", other / "share", other / "cluster"])
-    first, second = (node.mount(node, volume.name, "nfs-export") for _ in range(2))
+    first, second = (node.mount(node, volume.name) for _ in range(2))
     server = FailoverGanesha(box, node, first.path)
     with contextlib.ExitStack() as stack:
         stack.callback(lambda: print(server.log()))

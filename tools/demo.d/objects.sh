@@ -80,6 +80,8 @@ download_anew() {
 }
 
 use_through_s3() {
+  # Every user of this machine can reach the loopback address.
+  show gluster pool secure
   start_volume
   show gluster volume set "$volume" s3.address "${address?}"
   start_gateway port "${s3_url##*:}"
