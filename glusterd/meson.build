@@ -94,7 +94,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'salvage/rolled_back.cc', 'salvage/volume_salvage.cc',
   'credentials/commands.cc', 'credentials/refused_hosts.cc', 'credentials/report.cc', 'credentials/survey.cc', 'server/guarded_program.cc',
   'services/recovery/former_brick.cc', 'container.cc',
-  'services/host_access.cc', 'services/pool_access.cc',
+  'services/network/host_access.cc', 'services/pool_access.cc',
   'services/network/brick_ports.cc', 'services/network/own_names.cc',
   override_options: off_data_path,
   cpp_args: [

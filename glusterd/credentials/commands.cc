@@ -96,7 +96,8 @@ Json grant_json(const Grant& grant, std::int64_t now_s) {
           {"has_expired", grant.expires_s != 0 && grant.expires_s <= now_s}};
 }
 
-/// Grants restrict nobody in an open pool, which an administrator must not overlook.
+/// Grants do not restrict listed hosts unless the pool is secured,
+/// which an administrator must not overlook.
 Json reply_on_grants(Services& services, const std::string& volume) {
   Json reply = confirmed_reply(services, volume);
   reply["is_secured"] = access_of(services).is_secured();

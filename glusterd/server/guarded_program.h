@@ -2,7 +2,7 @@
 // every RPC program in one.
 #pragma once
 
-#include "glusterd/services/host_access.h"
+#include "glusterd/services/network/host_access.h"
 #include "glusterd/services/pool_access.h"
 #include "rpc/connection.h"
 

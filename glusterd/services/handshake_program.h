@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 
-#include "glusterd/services/host_access.h"
+#include "glusterd/services/network/host_access.h"
 #include "glusterd/services/pool_access.h"
 #include "glusterd/settings.h"
 #include "glusterd/store/cluster.h"

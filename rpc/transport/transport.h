@@ -61,7 +61,9 @@ struct PeerAddress {
   bool is_privileged = false;
   /// With TLS: the common name in the certificate that the peer has shown to be its own.
   std::optional<std::string> certified_name = {};
-}  /// How sockets are set up.
+};
+
+/// How sockets are set up.
 struct TransportOptions {
   AddressFamily family = AddressFamily::any;
   bool keepalive = true;
@@ -94,8 +96,6 @@ Result<Void> check_transport_type(std::string_view type);
 
 /// Reads "inet", "inet6", "inet/inet6", "unix" (any); errors  inval
 Result<AddressFamily> parse_address_family(std::string_view text);
-
-;
 
 /// An ordered, reliable stream of bytes to one peer. Implementations: tcp and unix sockets
 /// (socket_transport.cc), rdma (rdma/), sim (sim.cc), TLS around sockets and sim (tls.h).

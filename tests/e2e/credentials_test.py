@@ -73,7 +73,7 @@ def test_the_guide_secures_a_pool_under_load(box):
     hosts = {"client1": "server1", "server4": "server2", "server3": "localhost"}
     for host, server in hosts.items():
         do(site, host, f"mkdir /mnt/data && mount -t glusterfs {server}:/data /mnt/data")
-    assert "note     access: the pool is open" in do(site, "server1", "gluster doctor")
+    assert "note     access: the pool is not secured" in do(site, "server1", "gluster doctor")
     is_over, written = threading.Event(), {host: [] for host in hosts}
     with ThreadPoolExecutor() as threads:
         writers = [threads.submit(write_until, is_over, site.nodes[host].file(f"/mnt/data/{host}"), written[host])

@@ -18,8 +18,8 @@ glfs_fd* hold(Instance& instance, Request& request, FdPtr fd, bool is_dir) {
   return file;
 }
 
-/// Checks permissions before an open. On a mount the kernel does this. The bricks check an open too,
-/// but a replica that has missed a change of the mode applies the old one.
+/// Checks permissions before an open. On a mount the kernel does this. The bricks check an open
+/// too, but a replica that has missed a change of the mode applies the old one.
 /// cost  1 round trip, except for root
 Result<Void> check_rights(Request& request, const InodePtr& inode, int flags) {
   if (request.call().uid == 0) return Void{};

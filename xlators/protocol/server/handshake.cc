@@ -144,6 +144,22 @@ void Server::post_client_event(const char* event, const Connection& connection,
               {"subdir_mount", session.subdir_path == "/" ? "(null)" : session.subdir_path}});
 }
 
+/// Suspends.
+Result<Void> Server::check_access(Connection& connection, const Dict& dict, Session& session,
+                                  Dict& answer) {
+  const Authorization authorization = authorize(connection, session, auth_name(*session.brick));
+  session.may_change_locked_objects = is_exempt_from_object_lock(session, dict);
+  if (const Result<Void> admitted = admit(connection, session);
+      !admitted || !authorization.is_allowed) {
+    post_client_event("CLIENT_AUTH_REJECT", connection, session);
+    if (!admitted) return admitted;
+    if (const std::string reason = refuse_host(connection.peer(), authorization); !reason.empty())
+      answer.set_text(handshake_keys::refusal, reason);
+    return raise(Errno::acces, "Authentication failed");
+  }
+  return Void{};
+}
+
 Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answer) {
   Xlator* brick = nullptr;
   TRY_VOID(check_request(dict, brick));
@@ -157,16 +173,7 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   read_description(dict, *session);
   read_lag_keys(dict, connection, *session);
   const OptionMap judged_by = raw_options_;
-  const Authorization authorization = authorize(connection, *session, auth_name(*brick));
-  session->may_change_locked_objects = is_exempt_from_object_lock(*session, dict);
-  if (const Result<Void> admitted = admit(connection, *session);
-      !admitted || !authorization.is_allowed) {
-    post_client_event("CLIENT_AUTH_REJECT", connection, *session);
-    if (!admitted) return admitted;
-    if (const std::string reason = refuse_host(connection.peer(), authorization); !reason.empty())
-      answer.set_text(handshake_keys::refusal, reason);
-    return raise(Errno::acces, "Authentication failed");
-  }
+  TRY_VOID(check_access(connection, dict, *session, answer));
   TRY_VOID(check_release(connection, dict, *session));
   TRY_VOID(await_new_replicas(dict));
   if (Result<Void> placed = check_place(*session); !placed) {

@@ -168,6 +168,8 @@ class Server final : public Xlator,
   Result<Void> fence_predecessors(const Session& successor);
   Authorization authorize(Connection& connection, Session& session, std::string_view brick) const;
   std::string refuse_host(const PeerAddress& peer, const Authorization& refused);
+  Result<Void> check_access(Connection& connection, const Dict& dict, Session& session,
+                            Dict& answer);
   bool may_connect(const PeerAddress& peer);
   bool is_brick_of_volume(const Applicant& applicant) const;
   PeerLink::Settings link_settings() const;

@@ -1,4 +1,4 @@
-#include "glusterd/services/host_access.h"
+#include "glusterd/services/network/host_access.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
