@@ -34,7 +34,6 @@ class KnownFile final : public Slot {
   const Content* content() const { return content_.get(); }
   /// Last seen size in bytes.
   std::optional<std::uint64_t> size() const { return size_; }
-  /// The latest change time that the bricks have reported.
   /// True if this client has changed the file since its content was last cached. A lookup by name
   /// may pass that change in a translator below; only one that has the inode is ordered after it.
   bool is_changed_here() const { return is_changed_here_; }

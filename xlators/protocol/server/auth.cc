@@ -16,7 +16,7 @@
 namespace ashlar::server {
 namespace {
 
-std::vector<std::string_view> names_in(std::string_view list) {
+std::vector<std::string_view> words_of(std::string_view list) {
   std::vector<std::string_view> names;
   for (const std::string_view entry : address_list::entries_of(list))
     names.append_range(nonempty_parts(entry, ' '));
@@ -64,7 +64,7 @@ Verdict judge_login(const OptionMap& options, std::string_view brick, const Appl
   if (applicant.username.empty() || applicant.password.empty()) return otherwise;
   const std::string* allow = find(options, "auth.login.", brick, ".allow");
   if (!allow) return Verdict::dont_care;
-  for (std::string_view user : names_in(*allow)) {
+  for (std::string_view user : words_of(*allow)) {
     const std::string pattern(user);
     if (::fnmatch(pattern.c_str(), applicant.username.c_str(), 0) != 0) continue;
     const std::string* password = find(options, "auth.login.", applicant.username, ".password");
@@ -78,7 +78,7 @@ Verdict judge_certificate(const OptionMap& options, std::string_view brick,
                           const Applicant& applicant) {
   const std::string* allow = find(options, "auth.login.", brick, ".ssl-allow");
   if (!allow || !applicant.certified_name) return Verdict::dont_care;
-  for (std::string_view entry : names_in(*allow)) {
+  for (std::string_view entry : words_of(*allow)) {
     const std::string pattern(entry);
     if (::fnmatch(pattern.c_str(), applicant.certified_name->c_str(), 0) == 0)
       return Verdict::accept;
