@@ -103,6 +103,19 @@ is_optimized = get_option('optimization') in ['1', '3']
 off_data_path = jumbo + {'3': ['optimization=1'], '1': ['optimization=g']}.get(get_option('optimization'), [])
 # For the code in which the simulators spend their time.
 simulated = jumbo + (is_development ? ['optimization=1'] : [])
+# That code gains most from inlining and from variables in registers. The other passes take half of the time of the back
+# end. With a sanitizer they are worth it, because they leave fewer accesses to check.
+simulated_args = []
+if is_development and get_option('b_sanitize') == 'none'
+  simulated_args += ['-mllvm=-optimize-regalloc=0', '-mllvm=-opt-disable=' + ','.join([
+    'instcombine', 'ipsccp', 'called-value-propagation', 'sccp', 'bdce', 'adce', 'reassociate', 'memcpyopt', 'deadargelim',
+    'loop-simplify', 'lcssa', 'loop-instsimplify', 'loop-simplifycfg', 'licm', 'loop-rotate', 'simple-loop-unswitch',
+    'loop-idiom', 'indvars', 'loop-deletion', 'loop-unroll-full', 'loop-distribute', 'loop-vectorize', 'loop-load-elim',
+    'vector-combine', 'loop-unroll', 'loop-sink', 'transform-warning'])]
+  foreach pass : ['cgp', 'lsr', 'block-placement', 'branch-fold', 'copyprop', 'peephole', 'machine-cse', 'machine-licm', 'machine-sink']
+    simulated_args += '-mllvm=-disable-' + pass
+  endforeach
+endif
 
 subdir('core')
 subdir('volfiles')
@@ -129,9 +142,6 @@ if get_option('tests')
   subdir('tests/pch')
   gtest_dep = declare_dependency(dependencies: [dependency('gtest'), test_pch_dep], compile_args: test_args)
   gmock_dep = dependency('gmock')
-  xlator_test_lib = static_library('xlator-test', 'tests/unit/xlators/xlator_test.cc', dependencies: [core_dep, gtest_dep])
-  gtest_main_dep = declare_dependency(dependencies: [dependency('gtest_main'), test_pch_dep], compile_args: test_args,
-    link_with: xlator_test_lib)
   subdir('tests')
 endif
 if get_option('bench') and not minimal

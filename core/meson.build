@@ -16,7 +16,7 @@ core_sources = files(
   'text/name_text.cc', 'text/units.cc', 'text/units_time.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,
-  override_options: simulated,
+  override_options: simulated, cpp_args: simulated_args,
   include_directories: root_inc,
   dependencies: [pch_dep, threads_dep, fmt_dep, libevent_dep, libevent_pthreads_dep, boost_context_dep],
   install: true)

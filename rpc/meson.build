@@ -10,7 +10,7 @@ rpc_lib = shared_library('ashlar-rpc',
   'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc',
   'transport/transport.cc',
   protocol_sources,
-  override_options: simulated,
+  override_options: simulated, cpp_args: simulated_args,
   dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)
 if not minimal

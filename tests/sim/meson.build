@@ -1,15 +1,15 @@
 # Compiled apart from its callers: it defines functions of the C library, which _FORTIFY_SOURCE would define inline.
 system_calls = static_library('system_calls', 'system_calls.cc', 'change_filter.cc', include_directories: root_inc,
-  cpp_args: '-U_FORTIFY_SOURCE')
+  cpp_args: '-U_FORTIFY_SOURCE', override_options: jumbo, dependencies: is_development ? pch_dep : [])
 # What the simulators of clusters, of geo-replication and of the S3 gateway share.
 sim_volume_lib = static_library('sim_volume', 'file_system.cc', 'shape.cc', 'tree_image.cc', 'volume.cc',
-  override_options: simulated, dependencies: [class_protocol_dep, volfile_source_dep])
+  override_options: simulated, cpp_args: simulated_args, dependencies: [class_protocol_dep, volfile_source_dep])
 sim_volume_dep = declare_dependency(link_with: sim_volume_lib, link_whole: system_calls,
   dependencies: [class_protocol_dep, volfile_source_dep])
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
 sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.cc', 'journal_check.cc', 'process.cc',
   'thin_arbiter.cc',
-  cpp_args: '-Wno-shadow', override_options: simulated, dependencies: volfile_source_dep)
+  cpp_args: ['-Wno-shadow', simulated_args], override_options: simulated, dependencies: volfile_source_dep)
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'durability_history.cc', 'faults.cc',
   'lister.cc', 'old_files.cc', 'lock_model.cc', 'lock_users.cc',
   'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
@@ -22,7 +22,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   'outages/inspection.cc', 'outages/outage_history.cc', 'outages/promised_tree.cc', 'outages/rack.cc',
   'outages/tree_user.cc',
   'busy_names.cc', 'shared_file.cc', 'call_fault.cc', 'sweep/observer.cc', 'sweep/script.cc', 'sweep/trial.cc', 'main.cc',
-  cpp_args: is_optimized ? ['-O1'] : [],  # unlike the unit tests, it runs for minutes
+  cpp_args: is_optimized ? ['-O1'] : simulated_args,  # unlike the unit tests, it runs for minutes
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])

@@ -33,7 +33,9 @@ from campaign import PROGRAM as CLUSTER_SIM, histories
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 POOL_SIM = "tests/sim/pool/pool_sim"
-POSIX_TEST = "tests/unit/xlators/storage/posix/posix_test"
+POSIX_TEST = "tests/unit/posix_test"
+REDUNDANT_SETS_TEST = "tests/unit/xlators/cluster/replicate/redundant_sets_test"
+VOLUMES_TEST = "tests/unit/volumes_test"
 PRELOADED = ("core/libashlar-core.so", "rpc/libashlar-rpc.so")
 # The simulator's own program contains this code.
 IN_CLUSTER_SIM = ("client/check/", "protocol/recovery/dead_brick.h", "protocol/recovery/unknown_brick.h",
@@ -53,28 +55,24 @@ PROGRAMS = {
     "trash-sweep": (CLUSTER_SIM, "--volume replica3,trash,caches,read,defaults "
                     "--sweep 'mkdir d,create d/a:unlink d/a:client'"),
     # For a fault that random histories do not show.
-    "own-damage-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test", "--gtest_filter=*.ABrickLists*"),
-    "unnoticed-error-tests": ("tests/unit/xlators/cluster/replicate/redundant_sets_test",
-                              "--gtest_filter=*.AReadDoesNotReturn*"),
-    "intact-fragment-tests": ("tests/unit/xlators/cluster/disperse/disperse_durability_test",
-                              "--gtest_filter=WholeFragmentsTest.*"),
-    "write-delegation-tests": ("tests/unit/xlators/performance/delegations/delegations_test",
-                               "--gtest_filter=WriteDelegationTest.*"),
-    "rename-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_fail_fast"),
-    "commit-tests": ("tests/unit/xlators/performance/delegations/renames_test", "--gtest_filter=*ACommitStays*"),
-    "known-answer-tests": ("tests/unit/xlators/performance/delegations/delegation_requests_test",
-                           "--gtest_filter=KnownAnswersTest.*"),
-    "write-behind-tests": ("tests/unit/xlators/performance/write-behind/write_behind_test",
-                           "--gtest_filter=WriteBehindTest.*"),
-    "truncation-tests": ("tests/unit/xlators/features/shard/shard_test", "--gtest_filter=InterruptedTruncation.*"),
-    "volume-lock-tests": ("tests/unit/xlators/features/locks/volume_locks_test", "--gtest_fail_fast"),
-    "outcome-tests": ("tests/unit/xlators/cluster/replicate/replicate_faults_test",
-                      "--gtest_filter=InterruptedChange.*"),
-    "migration-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ReplicatedSource.*"),
-    "stray-write-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=StrayWrites.*"),
-    "write-group-tests": ("tests/unit/xlators/cluster/replicate/round_trips_test", "--gtest_filter=WriteGroupsTest.*"),
-    "append-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=ApplyOnce.*"),
-    "lost-lock-tests": ("tests/unit/xlators/cluster/distribute/distribute_test", "--gtest_filter=LostLocks.AHealer*"),
+    "own-damage-tests": (REDUNDANT_SETS_TEST, "--gtest_filter=*.ABrickLists*"),
+    "unnoticed-error-tests": (REDUNDANT_SETS_TEST, "--gtest_filter=*.AReadDoesNotReturn*"),
+    "intact-fragment-tests": ("tests/unit/layouts_test", "--gtest_filter=WholeFragmentsTest.*"),
+    "write-delegation-tests": (VOLUMES_TEST, "--gtest_filter=WriteDelegationTest.*"),
+    "rename-tests": (VOLUMES_TEST, "--gtest_fail_fast logged_rename_test.cc name_locks_test.cc outdated_graph_test.cc "
+                                   "full_disks_test.cc atomic_names_test.cc"),
+    "commit-tests": (VOLUMES_TEST, "--gtest_filter=*ACommitStays*"),
+    "known-answer-tests": (VOLUMES_TEST, "--gtest_filter=KnownAnswersTest.*"),
+    "write-behind-tests": ("tests/unit/xlators_test", "--gtest_filter=WriteBehindTest.*"),
+    "truncation-tests": ("tests/unit/layouts_test", "--gtest_filter=InterruptedTruncation.*"),
+    "volume-lock-tests": (VOLUMES_TEST, "--gtest_fail_fast shared_reads_test.cc first_lock_test.cc delegation_test.cc "
+                                        "set_locks_test.cc"),
+    "outcome-tests": ("tests/unit/replicate_test", "--gtest_filter=InterruptedChange.*"),
+    "migration-tests": ("tests/unit/distribute_test", "--gtest_filter=ReplicatedSource.*"),
+    "stray-write-tests": ("tests/unit/distribute_test", "--gtest_filter=StrayWrites.*"),
+    "write-group-tests": ("tests/unit/replicate_test", "--gtest_filter=WriteGroupsTest.*"),
+    "append-tests": ("tests/unit/distribute_test", "--gtest_filter=ApplyOnce.*"),
+    "lost-lock-tests": ("tests/unit/distribute_test", "--gtest_filter=LostLocks.AHealer*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),
 }
@@ -161,7 +159,7 @@ def build_mutant(build, patch, scratch, is_partial=False, is_patched=True):
     changed = {str(ROOT / name) for name in names}
     affected = {output for output, inputs in inputs_of_objects(build).items() if inputs & changed}
     volume = hunt_of(patch)[0]
-    targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests", "write-behind-tests")
+    targets = ([PROGRAMS[volume][0]] if volume in ("pool", "checksum-tests")
                else [CLUSTER_SIM] if names[0].startswith(IN_CLUSTER_SIM)
                else [*PRELOADED, *re.findall(r"^(xlators/[\w/-]+\.so):", ninja(build, "targets", "all"), re.M)])
     mutated = functools.cache(lambda output: compile_mutant(build, output, scratch, names, is_partial))

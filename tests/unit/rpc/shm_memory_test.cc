@@ -40,7 +40,7 @@ Payload letters(char letter) {
   return Payload(std::move(buffer));
 }
 
-void with_server(const std::function<void(Connection&, RpcServer&, Store&)>& body) {
+void with_sharing_server(const std::function<void(Connection&, RpcServer&, Store&)>& body) {
   io_slabs::share();
   Store store;
   with_local_server(
@@ -71,7 +71,7 @@ TEST(ShmMemory, ManyBuffersAreGivenBackToTheSystem) {
 }
 
 TEST(ShmMemory, PayloadsAreReadWhereTheyLie) {
-  with_server([](Connection& connection, RpcServer&, Store& server) {
+  with_sharing_server([](Connection& connection, RpcServer&, Store& server) {
     ASSERT_TRUE(switch_to_local_link(connection, never));
     const Result<Void> lent = lend_memory(connection, never);
     ASSERT_TRUE(lent) << describe(lent.error());
@@ -87,7 +87,7 @@ TEST(ShmMemory, PayloadsAreReadWhereTheyLie) {
 }
 
 TEST(ShmMemory, BuffersAreUsedAgainWhenTheyWereRead) {
-  with_server([](Connection& connection, RpcServer&, Store& server) {
+  with_sharing_server([](Connection& connection, RpcServer&, Store& server) {
     ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     const std::byte* first = nullptr;
@@ -108,7 +108,7 @@ TEST(ShmMemory, BuffersAreUsedAgainWhenTheyWereRead) {
 /// A brick may write to its disk for long, when nobody waits for it any more.
 TEST(ShmMemory, StaysAfterTheConnectionWhileItIsRead) {
   Payload read_late;
-  with_server([&](Connection& connection, RpcServer&, Store& server) {
+  with_sharing_server([&](Connection& connection, RpcServer&, Store& server) {
     ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     EXPECT_EQ(store(connection, letters('a')), size);
@@ -121,7 +121,7 @@ TEST(ShmMemory, StaysAfterTheConnectionWhileItIsRead) {
 }
 
 TEST(ShmMemory, NamesOfOtherPlacesEndTheConnection) {
-  with_server([](Connection& connection, RpcServer&, Store& server) {
+  with_sharing_server([](Connection& connection, RpcServer&, Store& server) {
     ASSERT_TRUE(switch_to_local_link(connection, never));
     ASSERT_TRUE(lend_memory(connection, never));
     XdrWriter out = connection.begin_call(store_id, 1, Call{});
@@ -141,7 +141,7 @@ TEST(ShmMemory, NamesOfOtherPlacesEndTheConnection) {
 }
 
 TEST(ShmMemory, IsNotForConnectionsOverTcp) {
-  with_server([](Connection& connection, RpcServer&, Store&) {
+  with_sharing_server([](Connection& connection, RpcServer&, Store&) {
     EXPECT_FALSE(lend_memory(connection, never));
     EXPECT_EQ(store(connection, letters('a')), size);
     const msg::ShmMemory offer{.pid = ::getpid(), .memory = 0, .ledger = 0, .token = {}};

@@ -35,7 +35,5 @@ subdir('cluster/stripe')
 subdir('mount/fuse')
 subdir('pass-through')
 
-# All modules of the build tree, loaded as a process does it; `meson test` builds them first.
-test('default-graph',
-  executable('default_graph_test', 'default_graph_test.cc',
-    dependencies: [rpc_dep, volfiles_dep, places_dep, gtest_main_dep]))
+# All modules of the build tree, loaded as a process does it.
+unit_tests += {'default-graph': {'program': 'volumes', 'sources': files('default_graph_test.cc')}}

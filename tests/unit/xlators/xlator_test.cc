@@ -1,6 +1,9 @@
 // The code for all fops takes seconds to compile, so the tests share this one copy of it.
 #include "tests/unit/xlators/xlator_test.h"
 
+#include "core/check.h"
+#include "tests/lib/places.h"
+
 namespace ashlar {
 
 template <class... F>
@@ -31,6 +34,13 @@ Result<typename F::Reply> FakeChild::answer(Call& call, F& op) {
 // NOLINTEND(bugprone-macro-parentheses)
 ASHLAR_EACH_FOP(ASHLAR_FAKE_FOP)
 #undef ASHLAR_FAKE_FOP
+
+const XlatorModule& built_module(const std::string& type) {
+  const Result<const XlatorModule*> module = XlatorLoader(places::built_xlators()).find(type);
+  if (!module) ADD_FAILURE() << describe(module.error());
+  check(module.has_value(), "the build tree has the module");
+  return **module;
+}
 
 void XlatorTest::with(const XlatorModule& module, const OptionMap& options,
                       const std::function<void()>& body) {

@@ -46,6 +46,9 @@ class FakeChild final : public Xlator {
   std::unique_ptr<Scripts<AllFops>> scripts_;
 };
 
+/// Loads a module of the build tree, or aborts.
+const XlatorModule& built_module(const std::string& type);
+
 /// A graph of the xlator under test over one FakeChild, on a SimLane.
 class XlatorTest : public testing::Test {
  public:

@@ -11,4 +11,4 @@ cluster_common_sources = files(
   'recovery/changed_names.cc',
 )
 cluster_common_lib = static_library('cluster_common', cluster_common_sources,
-  dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: simulated)
+  dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)

@@ -24,7 +24,7 @@ disperse_sources = files(
 )
 disperse_lib = static_library('disperse', disperse_sources, 'module.cc',
   link_with: [cluster_common_lib, disperse_codec_lib],
-  dependencies: rpc_dep, cpp_args: xlator_cpp_args, override_options: simulated)
+  dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
 shared_module('disperse', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'cluster')

@@ -25,6 +25,6 @@ distribute_check_lib = static_library('distribute-check', 'check/diagnosis.cc', 
   dependencies: check_protocol_dep, override_options: off_data_path, cpp_args: xlator_cpp_args, pic: true)
 distribute_lib = static_library('distribute', distribute_sources, link_with: distribute_check_lib,
   dependencies: [recycle_protocol_dep, quota_protocol_dep, class_protocol_dep, check_protocol_dep],
-  override_options: simulated, cpp_args: xlator_cpp_args, pic: true)
+  override_options: simulated, cpp_args: xlator_cpp_args + simulated_args, pic: true)
 distribute_module = shared_module('distribute', 'module.cc', link_whole: distribute_lib, name_prefix: '', dependencies: core_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args, install: true, install_dir: xlator_dir / 'cluster')

@@ -24,7 +24,7 @@ posix_check_lib = static_library('posix-check', 'check.cc', 'backend/handle_chec
   'salvage/requests.cc', 'salvage/kept_fragment.cc', 'salvage/rolled_back.cc', 'salvage/salvage.cc',
   dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: off_data_path)
 posix_lib = static_library('posix', posix_sources, link_with: posix_check_lib,
-  dependencies: posix_deps, cpp_args: xlator_cpp_args, override_options: simulated)
+  dependencies: posix_deps, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
 shared_module('posix', link_whole: posix_lib, name_prefix: '', dependencies: posix_deps,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'storage')

@@ -22,7 +22,7 @@ namespace {
 
 class InterruptedChange : public GroupTest {};
 
-void fail_on(Graph& graph, std::size_t brick, std::string_view fop, Errno code) {
+void fail_change_on(Graph& graph, std::size_t brick, std::string_view fop, Errno code) {
   SimGroup::gate(graph, brick).before = [=](std::string_view seen) {
     return seen == fop ? code : Errno::ok;
   };
@@ -65,7 +65,7 @@ void expect_final_view(SimGroup& group, std::string_view fop, std::size_t reache
   FdPtr changed = open_file(writer, "f"), viewed = open_file(reader, "f");
   GroupTest::settle();
   for (std::size_t brick = 0; brick < group.size(); ++brick)
-    if (brick != reached) fail_on(*one, brick, fop, Errno::notconn);
+    if (brick != reached) fail_change_on(*one, brick, fop, Errno::notconn);
   const Fsetattr chmod{.fd = changed, .stbuf = {.mode = 0600}, .valid = setattr_valid::mode};
   EXPECT_FALSE(fop == "fsetattr"    ? writer.send(chmod).has_value()
                : fop == "fsetxattr" ? writer.send(set_label(changed)).has_value()
@@ -109,7 +109,7 @@ void heal_label_after_failure(SimGroup& group) {
   Call call;
   EXPECT_TRUE(first.fop(call, dirty) && first.fop(call, label));
   const auto daemon = GroupTest::start_daemon(group);
-  fail_on(*daemon, 1, "setxattr", Errno::nospc);
+  fail_change_on(*daemon, 1, "setxattr", Errno::nospc);
   this_fiber::sleep_for(std::chrono::seconds(30));
   daemon->stop();
   heal_all(group);
@@ -132,7 +132,7 @@ void heal_from_unreadable_source(SimGroup& group, std::size_t bad) {
   SimGroup::gate(*graph, bad).after = [](std::string_view fop) {
     return fop == Write::name ? Errno::notconn : Errno::ok;
   };
-  fail_on(*graph, 1 - bad, Write::name, Errno::notconn);
+  fail_change_on(*graph, 1 - bad, Write::name, Errno::notconn);
   EXPECT_FALSE(client.write(open_file(client, "f"), 0, "new"));
   graph->stop();
   const auto daemon = GroupTest::start_daemon(group);
@@ -168,7 +168,7 @@ void list_while_heal_fails(SimGroup& group) {
   group.stop(1);
   group.start(0);
   GroupTest::settle();
-  fail_on(*graph, 0, "entrylk", Errno::notconn);
+  fail_change_on(*graph, 0, "entrylk", Errno::notconn);
   const FdPtr root = client.send(Opendir{.loc = Loc::of(client.root())}).value().fd;
   EXPECT_FALSE(client.send(Readdir{.fd = root, .size = 4096}));
   const auto attempts = std::ranges::count(SimGroup::gate(*graph, 0).seen, "entrylk");
@@ -186,8 +186,8 @@ void create_on_full_bricks(SimGroup& group) {
   const auto graph = group.start_client();
   GroupClient client(*graph, 1);
   GroupTest::settle();
-  fail_on(*graph, 0, "xattrop", Errno::nospc);
-  fail_on(*graph, 1, "create", Errno::nospc);
+  fail_change_on(*graph, 0, "xattrop", Errno::nospc);
+  fail_change_on(*graph, 1, "create", Errno::nospc);
   EXPECT_FALSE(client.create(client.root(), "f"));
   graph->stop();
   heal_all(group);
@@ -226,7 +226,8 @@ void label_without_indices(SimGroup& group, bool restarts) {
   make_file(client, "f", "content");
   GroupTest::settle();
   without_indices(group, [&] {
-    for (const std::size_t brick : {1U, 2U}) fail_on(*graph, brick, "fsetxattr", Errno::nospc);
+    for (const std::size_t brick : {1U, 2U})
+      fail_change_on(*graph, brick, "fsetxattr", Errno::nospc);
     EXPECT_FALSE(client.send(set_label(open_file(client, "f"))));
     GroupTest::settle();
     graph->stop();
@@ -264,7 +265,7 @@ void heal_later_ctime(SimGroup& group, std::size_t reached) {
   };
   const Iatt before = stat_on(reached);
   for (std::size_t brick = 0; brick < group.size(); ++brick)
-    if (brick != reached) fail_on(*graph, brick, "fsetattr", Errno::notconn);
+    if (brick != reached) fail_change_on(*graph, brick, "fsetattr", Errno::notconn);
   EXPECT_FALSE(client.send(Fsetattr{.fd = fd, .stbuf = before, .valid = setattr_valid::mode}));
   const FileTime later = stat_on(reached).ctime;
   EXPECT_GT(later, before.ctime);
@@ -285,7 +286,7 @@ TEST_F(InterruptedChange, TheRefusalOfOneOfTwoReplicasStandsIfTheOtherIsLost) {
     GroupClient client(*graph, 1);
     settle();
     make_file(client, "f", "");
-    fail_on(*graph, 0, "fsetxattr", Errno::perm);
+    fail_change_on(*graph, 0, "fsetxattr", Errno::perm);
     SimGroup::gate(*graph, 1).after = [](std::string_view fop) {
       return fop == "fsetxattr" ? Errno::notconn : Errno::ok;
     };
@@ -308,10 +309,10 @@ TEST_F(InterruptedChange, OnlyTheRefusalOfAQuorumReachesTheApplication) {
         const auto reply = client.send(set_label(open_file(client, "f")));
         return reply ? Errno::ok : reply.error().code;
       };
-      fail_on(*graph, 0, "fsetxattr", Errno::notconn);
-      fail_on(*graph, 1, "fsetxattr", Errno::perm);
+      fail_change_on(*graph, 0, "fsetxattr", Errno::notconn);
+      fail_change_on(*graph, 1, "fsetxattr", Errno::perm);
       EXPECT_EQ(outcome(), Errno::io);
-      fail_on(*graph, 2, "fsetxattr", Errno::perm);
+      fail_change_on(*graph, 2, "fsetxattr", Errno::perm);
       EXPECT_EQ(outcome(), Errno::perm);
       graph->stop();
     }));

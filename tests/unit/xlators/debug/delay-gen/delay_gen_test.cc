@@ -1,7 +1,5 @@
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -10,7 +8,7 @@ using namespace std::chrono_literals;
 class DelayGenTest : public XlatorTest {
  public:
   void with_delays(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("debug/delay-gen"), options, [&] {
       child->on<Stat>([](Call&, Stat&) { return Stat::Reply{}; });
       child->on<Access>([](Call&, Access&) -> Result<Access::Reply> { return fail(Errno::acces); });
       body();

@@ -6,15 +6,13 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/error-gen/errors.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
 class ErrorGenTest : public XlatorTest {
  public:
   void with_errors(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("debug/error-gen"), options, [&] {
       child->on<Stat>([](Call&, Stat&) { return Stat::Reply{}; });
       child->on<Access>([](Call&, Access&) { return Access::Reply{}; });
       child->on<Write>([](Call&, Write& op) {

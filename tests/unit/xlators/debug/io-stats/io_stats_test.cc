@@ -10,8 +10,6 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/io-stats/tally.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -22,7 +20,7 @@ const OptionMap counting = {{"count-fop-hits", "on"}, {"latency-measurement", "o
 class IoStatsTest : public XlatorTest {
  public:
   void with_stats(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("debug/io-stats"), options, [&] {
       stats = dynamic_cast<ProfileSource*>(&graph->top());
       ASSERT_TRUE(stats);
       script();

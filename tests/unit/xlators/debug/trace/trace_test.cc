@@ -4,8 +4,6 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/debug/trace/describe_fop.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -23,7 +21,7 @@ class TraceTest : public XlatorTest {
     log_sink::open("-");
   }
   void with_trace(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("debug/trace"), options, [&] {
       child->on<Stat>([](Call&, Stat& op) -> Result<Stat::Reply> {
         return Stat::Reply{.stat = {.gfid = op.loc.gfid(), .size = 77, .mode = S_IFREG | 0640}};
       });

@@ -7,8 +7,6 @@
 #include "protocol/permissions.h"
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -30,7 +28,7 @@ std::string acl_of(std::initializer_list<Acl::Entry> entries) {
 class AccessControlTest : public XlatorTest {
  public:
   void with_access_control(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [this, body = std::move(body)] {
+    with(built_module("features/access-control"), options, [this, body = std::move(body)] {
       file = inode(20);
       dir = inode(21, S_IFDIR);
       child->on<Lookup>([this](Call&, Lookup& op) -> Result<Lookup::Reply> {

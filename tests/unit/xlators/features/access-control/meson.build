@@ -1,3 +1,1 @@
-test('access-control', executable('access_control_test', 'access_control_test.cc',
-  objects: access_control_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'access-control': {'program': 'xlators', 'sources': files('access_control_test.cc')}}

@@ -1,3 +1,1 @@
-test('accounting',
-  executable('accounting_test', 'accounting_test.cc', dependencies: [quota_protocol_dep, places_dep, gtest_main_dep]),
-  timeout: 600)
+unit_tests += {'accounting': {'program': 'volumes', 'timeout': 600, 'sources': files('accounting_test.cc')}}

@@ -2,8 +2,6 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -12,7 +10,7 @@ const Iatt empty_file{.gfid = Gfid::reserved(9), .size = 0, .nlink = 1, .mode = 
 class ArbiterTest : public XlatorTest {
  public:
   void with_arbiter(std::function<void()> body) {
-    with(ashlar_xlator, {}, [&] {
+    with(built_module("features/arbiter"), {}, [&] {
       child->on<Fstat>([](Call&, Fstat&) { return Fstat::Reply{.stat = empty_file}; });
       child->on<Stat>([](Call&, Stat&) { return Stat::Reply{.stat = empty_file}; });
       body();

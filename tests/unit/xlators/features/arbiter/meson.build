@@ -1,3 +1,1 @@
-test('arbiter', executable('arbiter_test', 'arbiter_test.cc',
-  objects: arbiter_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'arbiter': {'program': 'xlators', 'sources': files('arbiter_test.cc')}}

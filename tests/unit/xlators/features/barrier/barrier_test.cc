@@ -2,8 +2,6 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -17,7 +15,8 @@ class BarrierTest : public XlatorTest {
       child->on<Write>([](Call&, Write&) { return Write::Reply{}; });
       child->on<Fsync>([](Call&, Fsync&) { return Fsync::Reply{}; });
     };
-    with(ashlar_xlator, {{"barrier", value}, {"barrier-timeout", "30"}}, std::move(body));
+    with(built_module("features/barrier"), {{"barrier", value}, {"barrier-timeout", "30"}},
+         std::move(body));
   }
   /// Seconds until the answer comes, when the barrier is switched off after `off_after`.
   template <class F>

@@ -1,3 +1,1 @@
-test('barrier', executable('barrier_test', 'barrier_test.cc',
-  objects: barrier_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'barrier': {'program': 'xlators', 'sources': files('barrier_test.cc')}}

@@ -21,8 +21,6 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/changelog/writer.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar::journal {
 namespace {
 
@@ -228,17 +226,18 @@ class ChangelogTest : public XlatorTest {
     EXPECT_NE(::mkdtemp(brick.data()), nullptr);
     fs::create_directory(brick + "/.glusterfs");
     Records records;
-    with(ashlar_xlator, {{"changelog", "on"}, {"changelog-brick", brick}}, [&] {
-      Call call;
-      const auto read_from = [&](const Cursor& cursor) {
-        Ipc op{.op = read_ipc};
-        op.xdata.set_bytes(message_key, encode(ReadRequest{.cursor = cursor}));
-        return decode<ReadReply>(*send(call, op).value().xdata.get_bytes(message_key)).value();
-      };
-      const Cursor end = read_from({.time_s = Cursor::latest_s}).cursor;
-      body(call);
-      records = decode_records(read_from(end).records).value();
-    });
+    with(built_module("features/changelog"), {{"changelog", "on"}, {"changelog-brick", brick}},
+         [&] {
+           Call call;
+           const auto read_from = [&](const Cursor& cursor) {
+             Ipc op{.op = read_ipc};
+             op.xdata.set_bytes(message_key, encode(ReadRequest{.cursor = cursor}));
+             return decode<ReadReply>(*send(call, op).value().xdata.get_bytes(message_key)).value();
+           };
+           const Cursor end = read_from({.time_s = Cursor::latest_s}).cursor;
+           body(call);
+           records = decode_records(read_from(end).records).value();
+         });
     fs::remove_all(brick);
     return records;
   }
@@ -257,7 +256,7 @@ TEST_F(ChangelogTest, AScanFindsWhatChangedWhileTheClockWasBehind) {
     const std::int64_t read_until_s = st.st_ctim.tv_sec + 3600;
     lane.shift_clock(std::chrono::seconds(read_until_s - lane.wall_time().sec));
     const OptionMap options = {{"changelog", "on"}, {"changelog-brick", brick}};
-    with(ashlar_xlator, options, [&] {
+    with(built_module("features/changelog"), options, [&] {
       if (when != "during a change") return;
       child->on<Write>([](Call&, Write&) { return Write::Reply{}; });
       lane.shift_clock(-1h);
@@ -267,10 +266,10 @@ TEST_F(ChangelogTest, AScanFindsWhatChangedWhileTheClockWasBehind) {
     });
     if (when == "at the start") {
       lane.shift_clock(-1h);
-      with(ashlar_xlator, options, [] {});
+      with(built_module("features/changelog"), options, [] {});
       lane.shift_clock(1h);
     }
-    with(ashlar_xlator, options, [&] {
+    with(built_module("features/changelog"), options, [&] {
       Call call;
       Ipc op{.op = scan_ipc};
       op.xdata.set_bytes(message_key, encode(ScanRequest{.since_s = read_until_s,

@@ -4,8 +4,6 @@
 #include "protocol/local_file.h"
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -19,7 +17,7 @@ class LeasesTest : public XlatorTest {
  public:
   void with_leases(std::function<void()> body, OptionMap options = {}) {
     options.emplace("leases", "on");
-    with(ashlar_xlator, options, [&] {
+    with(built_module("features/leases"), options, [&] {
       child->on<Open>([](Call& call, Open& op) -> Result<Open::Reply> {
         return Open::Reply{.fd = FdPtr(new Fd(op.loc.inode, op.flags, call.pid))};
       });

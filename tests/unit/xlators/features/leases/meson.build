@@ -1,3 +1,1 @@
-test('leases', executable('leases_test', 'leases_test.cc',
-  objects: leases_module.extract_all_objects(recursive: false),
-  override_options: jumbo, dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'leases': {'program': 'xlators', 'sources': files('leases_test.cc')}}

@@ -1,3 +1,1 @@
-test('read-only', executable('read_only_test', 'read_only_test.cc',
-  objects: read_only_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'read-only': {'program': 'xlators', 'sources': files('read_only_test.cc')}}

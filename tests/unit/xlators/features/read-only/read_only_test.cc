@@ -2,15 +2,13 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
 class ReadOnlyTest : public XlatorTest {
  public:
   void with_read_only(const char* value, std::function<void()> body) {
-    with(ashlar_xlator, {{"read-only", value}}, std::move(body));
+    with(built_module("features/read-only"), {{"read-only", value}}, std::move(body));
   }
   /// The code of the reply; nosys means that the fop reached the child, which has no script.
   template <class F>

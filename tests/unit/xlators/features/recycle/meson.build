@@ -1,3 +1,1 @@
-# Loads the modules of the build tree; `meson test` builds them first.
-test('recycle', executable('recycle_test', 'recycle_test.cc',
-  dependencies: [volfile_source_dep, recycle_protocol_dep, places_dep, gtest_main_dep]), timeout: 120)
+unit_tests += {'recycle': {'program': 'volumes', 'timeout': 120, 'sources': files('recycle_test.cc')}}

@@ -1,3 +1,1 @@
-test('selinux', executable('selinux_test', 'selinux_test.cc',
-  objects: selinux_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'selinux': {'program': 'xlators', 'sources': files('selinux_test.cc')}}

@@ -1,7 +1,5 @@
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -17,7 +15,7 @@ class SelinuxTest : public XlatorTest {
 };
 
 TEST_F(SelinuxTest, StoresTheLabelUnderTheTrustedName) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/selinux"), {}, [&] {
     child->on<Setxattr>([](Call&, Setxattr& op) -> Result<XdataReply> {
       EXPECT_FALSE(op.dict.contains(label));
       EXPECT_EQ(op.dict.get_bytes(stored), "ctx");
@@ -33,7 +31,7 @@ TEST_F(SelinuxTest, StoresTheLabelUnderTheTrustedName) {
 }
 
 TEST_F(SelinuxTest, GivesTheLabelBackUnderItsOwnName) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/selinux"), {}, [&] {
     child->on<Getxattr>([](Call&, Getxattr& op) -> Result<DictReply> {
       EXPECT_EQ(op.name_, stored.text);
       DictReply reply;
@@ -48,7 +46,7 @@ TEST_F(SelinuxTest, GivesTheLabelBackUnderItsOwnName) {
 }
 
 TEST_F(SelinuxTest, RemovesTheStoredLabelAndNotTheBricksOwn) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/selinux"), {}, [&] {
     std::vector<std::string> removed;
     const auto record = [&](Call&, auto& op) -> Result<XdataReply> {
       if (!op.name_.empty()) removed.push_back(op.name_);
@@ -70,14 +68,14 @@ TEST_F(SelinuxTest, RemovesTheStoredLabelAndNotTheBricksOwn) {
 }
 
 TEST_F(SelinuxTest, PassesTheChildsErrorUp) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/selinux"), {}, [&] {
     child->on<Getxattr>([](Call&, Getxattr&) -> Result<DictReply> { return fail(Errno::nodata); });
     EXPECT_EQ(get().error(), Errno::nodata);
   });
 }
 
 TEST_F(SelinuxTest, RenamesNothingWhileOff) {
-  with(ashlar_xlator, {{"selinux", "off"}}, [&] {
+  with(built_module("features/selinux"), {{"selinux", "off"}}, [&] {
     child->on<Getxattr>([](Call&, Getxattr& op) -> Result<DictReply> {
       EXPECT_EQ(op.name_, label.text);
       return DictReply{};

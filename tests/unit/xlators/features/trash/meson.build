@@ -1,2 +1,1 @@
-test('trash', executable('trash_test', 'names_test.cc', link_with: trash_lib,
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'trash': {'program': 'xlators', 'sources': files('names_test.cc')}}

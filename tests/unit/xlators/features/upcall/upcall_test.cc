@@ -5,8 +5,6 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/upcall/xattr_interest.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -27,7 +25,7 @@ class UpcallTest : public XlatorTest {
  public:
   void with_upcall(std::function<void()> body, OptionMap options = {}) {
     options.emplace("cache-invalidation", "on");
-    with(ashlar_xlator, options, [&] {
+    with(built_module("features/upcall"), options, [&] {
       child->on<Stat>([](Call&, Stat& op) -> Result<Stat::Reply> {
         return Stat::Reply{.stat = file(op.loc.gfid().bytes[15])};
       });

@@ -2,8 +2,6 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -45,7 +43,7 @@ class UtimeTest : public XlatorTest {
 };
 
 TEST_F(UtimeTest, FlagsTheTimesThatEachFopChanges) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     const std::uint32_t made = atime | ctime | mtime | parent_ctime | parent_mtime;
     EXPECT_EQ(flags<Create>(), made);
     EXPECT_EQ(flags<Mknod>(), made);
@@ -71,7 +69,7 @@ TEST_F(UtimeTest, FlagsTheTimesThatEachFopChanges) {
 }
 
 TEST_F(UtimeTest, StampsAWriteLaterThanTheCtimeFromAFasterClock) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     const FdPtr fd = Fd::anonymous(inode(9), O_RDWR);
     const FileTime ahead{.sec = lane.wall_time().sec + 1};
     child->on<Fstat>([&](Call&, Fstat&) {
@@ -91,7 +89,7 @@ TEST_F(UtimeTest, StampsAWriteLaterThanTheCtimeFromAFasterClock) {
 }
 
 TEST_F(UtimeTest, FlagsTheAccessTimeOnlyWhenAsked) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     EXPECT_EQ(flags<Read>(), 0u);
     EXPECT_FALSE(graph->top().reconfigure({{"noatime", "x"}}));
     ASSERT_TRUE(graph->top().reconfigure({{"noatime", "off"}}));
@@ -102,7 +100,7 @@ TEST_F(UtimeTest, FlagsTheAccessTimeOnlyWhenAsked) {
 }
 
 TEST_F(UtimeTest, StampsEveryFopWithTheClientsClock) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     flags<Stat>();
     EXPECT_EQ(stamped, lane.wall_time());
     this_fiber::sleep_for(std::chrono::seconds(2));
@@ -112,7 +110,7 @@ TEST_F(UtimeTest, StampsEveryFopWithTheClientsClock) {
 }
 
 TEST_F(UtimeTest, FlagsSetattrByWhatItSets) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     EXPECT_EQ(flags(Setattr{.valid = 0}), ctime);
     EXPECT_EQ(flags(Setattr{.valid = setattr_valid::mode}), ctime);
     EXPECT_EQ(flags(Fsetattr{.valid = setattr_valid::uid | setattr_valid::mtime}), ctime);
@@ -122,7 +120,7 @@ TEST_F(UtimeTest, FlagsSetattrByWhatItSets) {
 }
 
 TEST_F(UtimeTest, TakesTheCallersNowForItsOwn) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     Setattr both{.stbuf = {.atime = {7, 1}, .mtime = {8, 2}},
                  .valid = setattr_valid::mtime | setattr_valid::mtime_now | setattr_valid::atime |
                           setattr_valid::atime_now};
@@ -135,7 +133,7 @@ TEST_F(UtimeTest, TakesTheCallersNowForItsOwn) {
 }
 
 TEST_F(UtimeTest, StoresTheTimesOfAnObjectThatHasNone) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     find(false);
     int sets = 0;
     child->on<Setxattr>([&](Call& call, Setxattr& op) -> Result<XdataReply> {
@@ -155,7 +153,7 @@ TEST_F(UtimeTest, StoresTheTimesOfAnObjectThatHasNone) {
 }
 
 TEST_F(UtimeTest, StoresNothingForAnObjectThatHasTimes) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     find(true);
     EXPECT_TRUE(look());
     EXPECT_EQ(child->seen, std::vector<std::string>{"lookup"});
@@ -163,7 +161,7 @@ TEST_F(UtimeTest, StoresNothingForAnObjectThatHasTimes) {
 }
 
 TEST_F(UtimeTest, AnswersTheLookupEvenIfTheTimesCannotBeStored) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     find(false);  // and no script for setxattr: it fails
     EXPECT_TRUE(look());
     EXPECT_EQ(child->seen, (std::vector<std::string>{"lookup", "setxattr"}));
@@ -171,7 +169,7 @@ TEST_F(UtimeTest, AnswersTheLookupEvenIfTheTimesCannotBeStored) {
 }
 
 TEST_F(UtimeTest, PassesAFailedLookupUp) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("features/utime"), {}, [&] {
     child->on<Lookup>([](Call&, Lookup&) -> Result<Lookup::Reply> { return fail(Errno::noent); });
     EXPECT_EQ(look().error(), Errno::noent);
     EXPECT_EQ(child->seen, std::vector<std::string>{"lookup"});

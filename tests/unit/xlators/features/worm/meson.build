@@ -1,3 +1,1 @@
-test('worm', executable('worm_test', 'worm_test.cc',
-  objects: worm_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'worm': {'program': 'xlators', 'sources': files('worm_test.cc')}}

@@ -2,15 +2,13 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
 class WormTest : public XlatorTest {
  public:
   void with_worm(const char* value, std::function<void()> body) {
-    with(ashlar_xlator, {{"worm", value}}, std::move(body));
+    with(built_module("features/worm"), {{"worm", value}}, std::move(body));
   }
   /// The code of the reply; nosys means that the fop reached the child, which has no script.
   template <class F>
@@ -72,7 +70,7 @@ TEST_F(WormTest, BindsNeitherInternalCallersNorAnybodyWhileOff) {
 }
 
 TEST_F(WormTest, HonorsRetentionThatGlusterFsHasRecorded) {
-  with(ashlar_xlator, {{"worm-file-level", "on"}}, [&] {
+  with(built_module("features/worm"), {{"worm-file-level", "on"}}, [&] {
     const auto unlink = [&](const char* state, std::int64_t left_s) {
       child->on<Lookup>([&](Call&, Lookup&) -> Result<Lookup::Reply> {
         Lookup::Reply reply{.stat = {.atime = {lane.wall_time().sec + left_s}, .mode = S_IFREG}};

@@ -2,8 +2,6 @@
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/performance/io-threads/fair_gate.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -17,11 +15,11 @@ class IoThreadsTest : public XlatorTest {
                                &XlatorFactory<FakeChild>::options};
     XlatorLoader loader("");
     loader.add(fake);
-    loader.add(ashlar_xlator);
+    loader.add(built_module("performance/io-threads"));
     lane.spawn([&] {
-      auto built =
-          Graph::build({{"child", bottom, {}, {}}, {"top", ashlar_xlator.type, options, {"child"}}},
-                       loader, lane, 0, 1024);
+      auto built = Graph::build(
+          {{"child", bottom, {}, {}}, {"top", "performance/io-threads", options, {"child"}}},
+          loader, lane, 0, 1024);
       ASSERT_TRUE(built) << describe(built.error());
       graph = std::move(*built);
       child = static_cast<FakeChild*>(graph->find("child"));

@@ -1,3 +1,1 @@
-test('quick-read', executable('quick_read_test', 'quick_read_test.cc',
-  include_directories: root_inc, objects: quick_read_module.extract_all_objects(recursive: false),
-  dependencies: [core_dep, gtest_main_dep]))
+unit_tests += {'quick-read': {'program': 'xlators', 'sources': files('quick_read_test.cc')}}

@@ -5,20 +5,18 @@
 #include "xlators/performance/quick-read/contents.h"
 #include "xlators/performance/quick-read/name_hints.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using Names = std::vector<std::string>;
+using FopNames = std::vector<std::string>;
 
 /// A brick with one file, "f", whose inode is number 9.
 class QuickReadTest : public XlatorTest {
  public:
   void with_file(const OptionMap& options, std::function<void()> body) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("performance/quick-read"), options, [&] {
       this_fiber::sleep_for(seconds(1000));  // the file is old
       modified = lane.wall_time();
       this_fiber::sleep_for(seconds(10));
@@ -100,7 +98,7 @@ class QuickReadTest : public XlatorTest {
     fd = FdPtr(new Fd(inode(number), O_RDWR));
     return send(call, Write{.fd = fd, .data = Payload(IoBuf::copy_of(text))});
   }
-  Names seen() { return std::exchange(child->seen, {}); }
+  FopNames seen() { return std::exchange(child->seen, {}); }
 
   Call call;
   FdPtr fd;
@@ -127,7 +125,7 @@ TEST_F(QuickReadTest, ASmallFileComesWithItsLookup) {
     EXPECT_TRUE(at_end);
     EXPECT_EQ(read(O_RDONLY, 100), "");
     EXPECT_EQ(read(O_RDWR), "content");
-    EXPECT_EQ(seen(), Names{"lookup"});
+    EXPECT_EQ(seen(), FopNames{"lookup"});
   });
 }
 
@@ -142,7 +140,7 @@ TEST_F(QuickReadTest, ALookupAfterARenameDoesNotGuessTheReplacedFile) {
     ASSERT_TRUE(send(call, Rename{.from = Loc::of(directory, "g"), .to = Loc::of(directory, "f")}));
     seen();
     ASSERT_TRUE(lookup());
-    EXPECT_EQ(seen(), Names{"lookup"});
+    EXPECT_EQ(seen(), FopNames{"lookup"});
   });
 }
 
@@ -187,7 +185,7 @@ TEST_F(QuickReadTest, EmptyFilesAreKeptToo) {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(read(), "");
     EXPECT_TRUE(at_end);
-    EXPECT_EQ(seen(), Names{"lookup"});
+    EXPECT_EQ(seen(), FopNames{"lookup"});
   });
 }
 
@@ -204,7 +202,7 @@ TEST_F(QuickReadTest, TheSameAttributesMakeAnOldContentFresh) {
     this_fiber::sleep_for(milliseconds(1100));
     EXPECT_TRUE(send(call, Readdirp{.fd = FdPtr(new Fd(inode(1, S_IFDIR), 0))}));
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup", "stat", "readdirp"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup", "stat", "readdirp"}));
   });
 }
 
@@ -229,10 +227,10 @@ TEST_F(QuickReadTest, AReadConfirmsAnOldContentItself) {
     EXPECT_EQ(read(O_RDONLY, 3), "tent");
     EXPECT_EQ(asked_for, -1);
     EXPECT_TRUE(named_inode);
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup"}));
     this_fiber::sleep_for(milliseconds(1100));
     EXPECT_EQ(read(O_RDWR), "content") << "with the file open, a read costs no more";
-    EXPECT_EQ(seen(), Names{"read"});
+    EXPECT_EQ(seen(), FopNames{"read"});
   });
 }
 
@@ -263,7 +261,7 @@ TEST_F(QuickReadTest, AContentThatIsTooYoungIsReadAgain) {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(asked_for, 65536);
     EXPECT_EQ(read(), "YOUNGER");
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup"}));
   });
 }
 
@@ -293,7 +291,7 @@ TEST_F(QuickReadTest, LargeFilesAreNeitherAskedForNorKept) {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(asked_for, -1);
     EXPECT_EQ(read().size(), 4096u);
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup", "read"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup", "read"}));
   });
 }
 
@@ -342,7 +340,7 @@ TEST_F(QuickReadTest, AReadAfterAnOwnWriteFetchesTheContentInOneTrip) {
     EXPECT_EQ(read(), "written");
     EXPECT_EQ(read(), "written");
     EXPECT_TRUE(named_inode) << "so that it is ordered after the write";
-    EXPECT_EQ(seen(), Names{"lookup"});
+    EXPECT_EQ(seen(), FopNames{"lookup"});
   });
 }
 
@@ -355,11 +353,11 @@ TEST_F(QuickReadTest, ALookupAfterAnOwnWriteNamesTheInode) {
     ASSERT_TRUE(lookup());
     EXPECT_TRUE(named_inode);
     EXPECT_EQ(read(), "written");
-    EXPECT_EQ(seen(), (Names{"lookup", "write", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "write", "lookup"}));
     EXPECT_TRUE(write("more"));
     number = 10;  // another file got the name
     ASSERT_TRUE(lookup());
-    EXPECT_EQ(seen(), (Names{"write", "lookup", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"write", "lookup", "lookup"}));
     EXPECT_FALSE(named_inode);
   });
 }
@@ -429,7 +427,7 @@ TEST_F(QuickReadTest, NothingIsBelievedOnceTheBricksWereGone) {
     script();
     seen();
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), Names{"lookup"});
+    EXPECT_EQ(seen(), FopNames{"lookup"});
     EXPECT_EQ(asked_for, -1) << "it is the same file";
   });
 }
@@ -440,7 +438,7 @@ TEST_F(QuickReadTest, ReadsGoDownWhenTheContentIsWithheld) {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(read(), "content");
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), (Names{"lookup", "read", "read"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "read", "read"}));
   });
 }
 
@@ -450,7 +448,7 @@ TEST_F(QuickReadTest, AReadOfAChangedFileBringsTheNewContent) {
     change("changed");
     this_fiber::sleep_for(milliseconds(1100));
     EXPECT_EQ(read(), "changed");
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup", "lookup"}));
   });
 }
 
@@ -461,10 +459,10 @@ TEST_F(QuickReadTest, AFileWithoutANameIsReadByItsFd) {
     child->on<Lookup>([](Call&, Lookup&) -> Result<Lookup::Reply> { return fail(Errno::stale); });
     EXPECT_EQ(read(), "content");
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), (Names{"lookup", "lookup", "read"})) << "the read confirmed the content";
+    EXPECT_EQ(seen(), (FopNames{"lookup", "lookup", "read"})) << "the read confirmed the content";
     this_fiber::sleep_for(milliseconds(1100));
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), Names{"read"}) << "it need not ask again";
+    EXPECT_EQ(seen(), FopNames{"read"}) << "it need not ask again";
   });
 }
 
@@ -472,7 +470,7 @@ TEST_F(QuickReadTest, WhatALongListingShowedIsFetchedByItsRead) {
   with_file({}, [&] {
     EXPECT_TRUE(send(call, Readdirp{.fd = FdPtr(new Fd(inode(1, S_IFDIR), 0))}));
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), (Names{"readdirp", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"readdirp", "lookup"}));
   });
 }
 
@@ -480,12 +478,12 @@ TEST_F(QuickReadTest, DirectReadsAndPassThroughGoDown) {
   with_file({}, [&] {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(read(O_RDONLY | O_DIRECT), "content");
-    EXPECT_EQ(seen(), (Names{"lookup", "read"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "read"}));
     ASSERT_TRUE(graph->top().reconfigure({{"pass-through", "on"}}));
     EXPECT_EQ(read(), "content");
     ASSERT_TRUE(lookup());
     EXPECT_EQ(asked_for, -1);
-    EXPECT_EQ(seen(), (Names{"read", "lookup"}));
+    EXPECT_EQ(seen(), (FopNames{"read", "lookup"}));
   });
 }
 
@@ -505,7 +503,7 @@ TEST_F(QuickReadTest, ATimeoutOfZeroKeepsNothing) {
     ASSERT_TRUE(lookup());
     EXPECT_EQ(asked_for, -1);
     EXPECT_EQ(read(), "content");
-    EXPECT_EQ(seen(), (Names{"lookup", "read"}));
+    EXPECT_EQ(seen(), (FopNames{"lookup", "read"}));
   });
 }
 
@@ -575,7 +573,7 @@ TEST_F(ContentsTest, RemembersChangesOfFilesThatItForgot) {
 }
 
 TEST_F(ContentsTest, HintsAreAboutNamesInDirectories) {
-  with(ashlar_xlator, {}, [&] {
+  with(built_module("performance/quick-read"), {}, [&] {
     NameHints hints;
     const Loc name = Loc::of(inode(1, S_IFDIR), "a");
     EXPECT_TRUE(hints.find(name).is_null());

@@ -9,8 +9,6 @@
 
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -21,7 +19,7 @@ constexpr std::uint32_t call_bytes = 128 << 10;
 class SequentialReadTest : public XlatorTest {
  public:
   void with_file(const std::function<void()>& body, int flags = O_RDWR) {
-    with(ashlar_xlator, {}, [&] {
+    with(built_module("performance/sequential-read"), {}, [&] {
       child->on<Read>([this](Call&, Read& op) -> Result<Read::Reply> {
         const Payload data = Payload(content).slice(op.offset, op.size);
         const Iatt seen = stat();

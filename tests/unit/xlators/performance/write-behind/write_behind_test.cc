@@ -6,8 +6,6 @@
 #include "protocol/inode_keys.h"
 #include "tests/unit/xlators/xlator_test.h"
 
-extern "C" const ashlar::XlatorModule ashlar_xlator;
-
 namespace ashlar {
 namespace {
 
@@ -17,7 +15,7 @@ using namespace std::chrono_literals;
 class WriteBehindTest : public XlatorTest {
  public:
   void with_file(std::function<void()> body, OptionMap options = {}) {
-    with(ashlar_xlator, options, [&] {
+    with(built_module("performance/write-behind"), options, [&] {
       script_data();
       child->on<Flush>([this](Call&, Flush&) -> Result<Flush::Reply> {
         this_fiber::sleep_for(delay());
