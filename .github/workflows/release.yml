@@ -27,7 +27,7 @@ jobs:
         run: |
           apt-get update
           apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Compare the tag with the version of the packages
@@ -50,7 +50,7 @@ jobs:
           for file in build-package/debs/*.deb; do mv "$file" "${file%.deb}.debian$DEBIAN.deb"; done
         env:
           DEBIAN: ${{ matrix.debian }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: debian-${{ matrix.debian }}
           path: build-package/debs/*.deb
@@ -64,7 +64,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - name: Attach the packages and their checksums to a draft, and publish it

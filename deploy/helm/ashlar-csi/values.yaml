@@ -19,9 +19,9 @@ image:
 
 # A sidecar without an image is left out. Before Kubernetes 1.34, use csi-provisioner v5.3.0 and csi-resizer v1.14.0.
 sidecars:
-  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.3.0
-  resizer: registry.k8s.io/sig-storage/csi-resizer:v2.2.1
-  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.6.0
+  provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.4.1
+  resizer: registry.k8s.io/sig-storage/csi-resizer:v2.3.1
+  snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
 
 kubeletDir: /var/lib/kubelet
 
