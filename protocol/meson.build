@@ -48,6 +48,6 @@ s3_protocol_dep = declare_dependency(link_with: s3_protocol_lib, dependencies: c
 # The control socket of a FUSE mount, and the requests of those who hold or restart one.
 mount_control_lib = static_library('ashlar-mount-control',
   'mount/holder.cc', 'mount/message.cc', 'mount/spawn.cc', 'mount/state_directory.cc',
-  'mount/successor.cc',
+  'mount/mount_table.cc', 'mount/successor.cc',
   override_options: off_data_path, dependencies: core_dep)
 mount_control_dep = declare_dependency(link_with: mount_control_lib, dependencies: core_dep)

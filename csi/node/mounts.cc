@@ -8,37 +8,19 @@
 #include <sys/syscall.h>
 
 #include <cerrno>
-#include <sstream>
 #include <thread>
 
+#include "protocol/mount/mount_table.h"
 #include "protocol/mount/system_calls.h"
 
 namespace ashlar::csi {
-namespace {
-
-std::string as_in_mountinfo(const std::string& path) {
-  std::string escaped;
-  for (const char one : path)
-    escaped += std::string_view(" \t\n\\").contains(one)
-                   ? fmt::format("\\{:03o}", static_cast<int>(one))
-                   : std::string(1, one);
-  return escaped;
-}
-
-}  // namespace
 
 Outcome<std::optional<std::string>> mounted_volume(const std::string& path) {
   const Result<std::string> table = read_file("/proc/self/mountinfo");
   if (!table) return refuse(Code::internal, describe(table.error()));
-  const std::string wanted = as_in_mountinfo(path);
   std::optional<std::string> topmost;
-  std::istringstream lines(*table);
-  for (std::string line; std::getline(lines, line);) {
-    if (!line.contains(wanted) || !line.contains(" - fuse.glusterfs ")) continue;
-    std::string number, parent, device, root, point;
-    std::istringstream(line) >> number >> parent >> device >> root >> point;
-    if (point == wanted) topmost = device;
-  }
+  for (const mount_control::VolumeMount& mount : mount_control::volume_mounts(*table))
+    if (mount.point == path) topmost = mount.device;
   return topmost;
 }
 

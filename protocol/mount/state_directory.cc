@@ -9,6 +9,7 @@
 
 #include "core/storage/files.h"
 #include "core/text/text_parts.h"
+#include "protocol/mount/mount_table.h"
 
 namespace ashlar::mount_control {
 namespace {
@@ -22,23 +23,6 @@ std::string_view line_after(std::string_view text, std::string_view prefix) {
   for (const std::string_view line : split_at(text, '\n'))
     if (line.starts_with(prefix)) return line.substr(prefix.size());
   return {};
-}
-
-std::string_view field_of(std::string_view line, unsigned index) {
-  for (; index > 0; --index) take_until(line, ' ');
-  return take_until(line, ' ');
-}
-
-/// Writes a path as mountinfo does.
-std::string escape_as_mountinfo(std::string_view path) {
-  std::string escaped;
-  for (const char c : path) {
-    if (c == ' ' || c == '\t' || c == '\n' || c == '\\')
-      escaped += fmt::format("\\{:03o}", static_cast<unsigned>(c));
-    else
-      escaped += c;
-  }
-  return escaped;
 }
 
 }  // namespace
@@ -62,15 +46,15 @@ Result<std::string> find_mount(const std::string& mount_point) {
   path.resize(static_cast<std::size_t>(length));
   TRY(const std::string about, read_file(fmt::format("/proc/self/fdinfo/{}", place.get())));
   TRY(const std::string mounts, read_file("/proc/self/mountinfo"));
-  // After the mount's number come its parent, device, root and mount point.
-  const std::string_view line =
-      line_after(mounts, fmt::format("{} ", line_after(about, "mnt_id:\t")));
-  if (field_of(line, 3) != escape_as_mountinfo(path) || !line.contains(" - fuse.glusterfs "))
+  const std::vector<VolumeMount> volumes = volume_mounts(mounts);
+  const auto found =
+      std::ranges::find(volumes, line_after(about, "mnt_id:\t"), &VolumeMount::number);
+  if (found == volumes.end() || found->point != path)
     return fail(Errno::inval, "mount",
                 fmt::format("{} is not the mount point of a volume; findmnt -t fuse.glusterfs "
                             "lists them",
                             mount_point));
-  return std::string(field_of(line, 1));
+  return found->device;
 }
 
 std::string state_directory(std::string_view mount_id) {

@@ -1,7 +1,7 @@
 test('fuse',
   executable('fuse_test', 'entry_test.cc', 'file_test.cc', 'listing_test.cc', 'lock_test.cc', 'switch_test.cc',
     'consistency_test.cc', 'direct_write_test.cc', 'restart_test.cc',
-    override_options: jumbo, dependencies: [fuse_bridge_dep, gtest_main_dep]))
+    override_options: jumbo, dependencies: [fuse_bridge_dep, mount_control_dep, gtest_main_dep]))
 test('fuse-large-pages', executable('large_pages_test', 'large_pages_test.cc',
   dependencies: [fuse_bridge_dep, gtest_main_dep]))
 test('fuse-page-version', executable('page_version_test', 'page_version_test.cc',

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 
+#include "protocol/mount/mount_table.h"
 #include "protocol/mount/successor.h"
 #include "tests/unit/xlators/mount/fuse/kernel_side.h"
 #include "xlators/mount/fuse/restart/device.h"
@@ -104,6 +105,16 @@ int refusal_of(fuse_opcode opcode, Body body, bool is_resent = true) {
   EXPECT_EQ(::read(kernel.get(), &reply, sizeof reply) > 0, is_refused);
   EXPECT_EQ(reply.unique, is_refused ? header.unique : 0);
   return -reply.error;
+}
+
+TEST(MountTable, HasOnlyVolumesAndDecodesTheirMountPoints) {
+  const auto mounts = mount_control::volume_mounts(
+      "20 1 8:1 / / rw - ext4 /dev/sda1 rw\n"
+      "31 20 0:52 / /mnt/a\\040b\\134040 rw shared:7 - fuse.glusterfs server:/vol rw\n");
+  ASSERT_EQ(mounts.size(), 1U);
+  EXPECT_EQ(mounts[0].number, "31");
+  EXPECT_EQ(mounts[0].device, "0:52");
+  EXPECT_EQ(mounts[0].point, "/mnt/a b\\040");
 }
 
 TEST(ResentRequests, FailIfTheyMayHaveTakenEffect) {
