@@ -155,7 +155,7 @@ def all_checks() -> Iterator[Check]:
         yield Check(file, partial(run_with_kubernetes, file), file)
     yield Check("package/install", run_package_installation, has_own_build=True)
     yield Check(f"package/upgrade-{releases[-1]}", partial(run_package_upgrade, releases[-1]), has_own_build=True)
-    for name in ("arm64", "rhel9", "boost", "openssl", "rpm"):
+    for name in ("arm64", "rhel9", "boost", "openssl", "s3-api", "rpm"):
         yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
     yield Check("sanitize", run_sanitized, has_own_build=True)
     yield Check("threads", lambda runner: tallied(TESTS / "threads", runner.beside("threads")), has_own_build=True)
