@@ -28,7 +28,7 @@ cli_sources = files(
   'render/text_info.cc', 'render/text_node.cc', 'render/text_status.cc', 'render/top.cc', 'render/xml.cc',
   'render/xml_info.cc', 'render/xml_status.cc',
   'shell/console.cc', 'shell/editor.cc', 'shell/session.cc', 'shell/words.cc',
-  'commands/retention.cc', 'commands/services/volume_s3.cc',
+  'commands/retention.cc', 'commands/services/volume_s3.cc', 'commands/services/key_pair.cc',
   'commands/services/volume_provisioner.cc',
   'commands/services/credentials.cc',
   'commands/programs.cc', 'commands/volume_check.cc',

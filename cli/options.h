@@ -21,6 +21,7 @@ struct Options {
   bool xml = false;
   bool json = false;  ///< takes precedence over xml
   bool script_mode = false;
+  bool reads_commands = false;     ///< the command line has no command, so they come from the input
   bool wignore = false;            ///< create, add-brick: as a trailing "force"
   bool wignore_partition = false;  ///< accepted for GlusterFS scripts; unused
   bool no_log = false;             ///< accepted for GlusterFS scripts; unused

@@ -51,6 +51,7 @@ int run_program(std::span<const std::string> arguments, const Environment& envir
     return 1;
   }
   const bool is_session = words->empty();
+  options.reads_commands = is_session;
   // Questions cannot be answered when the commands come from a pipe.
   if (is_session && !environment.is_terminal) options.script_mode = true;
   const std::unique_ptr<Server> server = environment.connect(options);

@@ -33,6 +33,8 @@ class Session {
   /// Whether a person is there to answer. A question that earlier releases did not ask is asked
   /// only then, because existing scripts would not answer it.
   bool is_interactive() const { return is_terminal_ && !options_.script_mode; }
+  /// Whether a command may read standard input to its end.
+  bool has_input_to_itself() const { return !is_terminal_ && !options_.reads_commands; }
   /// Prints a warning that does not stop the command.
   void warn(std::string_view text) {
     if (!text.empty()) console_.err(text);

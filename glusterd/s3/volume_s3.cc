@@ -48,6 +48,33 @@ std::string note_about_absent_nodes(const Services& services, std::string_view c
                      consequence, fmt::join(names, ", "));
 }
 
+bool has_s3_certificate(const Volume& volume) {
+  return volume.options.contains("s3.tls-certificate") && volume.options.contains("s3.tls-key");
+}
+
+/// Nobody may serve HTTP without asking for it. A gateway that runs already only changes its port,
+/// and --mode=script consents as it answers every question, except in a secured pool.
+Outcome<Void> check_s3_transport(Services& services, const Fields& fields, std::int64_t port) {
+  TRY(const Volume volume, volume_of(services, fields));
+  TRY(const bool wants_http, fields.boolean("http"));
+  TRY(const bool is_script, fields.boolean("is_script"));
+  if (wants_http && has_s3_certificate(volume))
+    return refuse(fmt::format(
+        "volume {} has a certificate, so its gateway serves HTTPS; leave out 'http', or reset "
+        "s3.tls-certificate first",
+        volume.name));
+  const auto& pool = services.cluster.state().settings;
+  if (wants_http || has_s3_certificate(volume) || pool.s3_gateway_of(volume.name).is_enabled() ||
+      (is_script && !pool.access.is_secured()))
+    return Void{};
+  return refuse(fmt::format(
+      "without a certificate, objects would cross the network unencrypted. For HTTPS, first run\n"
+      "  gluster volume set {0} s3.tls-certificate CERTIFICATE-FILE s3.tls-key KEY-FILE\n"
+      "To serve plain HTTP, for example behind a proxy, run\n"
+      "  gluster volume s3 {0} enable {1}http",
+      volume.name, port == 0 ? "" : fmt::format("port {} ", port)));
+}
+
 Outcome<Json> enable_s3(Services& services, const Fields& fields) {
   TRY(const std::string name, fields.text("volname"));
   TRY(const std::int64_t port, fields.number("port"));
@@ -55,6 +82,7 @@ Outcome<Json> enable_s3(Services& services, const Fields& fields) {
   TRY_VOID(check_service_port(services.settings, wanted));
   if (wanted == services.cluster.state().settings.console.port)
     return refuse(fmt::format("the console uses port {}; choose another port", wanted));
+  TRY_VOID(check_s3_transport(services, fields, port));
   TRY_VOID(services.cluster.commit(
       SwitchS3{.volume = name, .is_on = true, .port = static_cast<std::uint16_t>(port)}));
   TRY(const Volume volume, volume_named(services, name));
@@ -112,9 +140,10 @@ Outcome<Json> import_s3_key(Services& services, const Fields& fields) {
   TRY(command.key.id, fields.text("access_key"));
   TRY(command.key.secret, fields.text("secret_key"));
   if (!s3::is_importable_id(command.key.id))
-    return refuse("the first line must be an access key of 3 to 128 letters, digits and . _ @ -");
+    return refuse(
+        "the access key, which comes first, must have 3 to 128 letters, digits and . _ @ -");
   if (!s3::is_importable_secret(command.key.secret))
-    return refuse("the second line must be a secret key of 8 to 128 printable ASCII characters");
+    return refuse("the secret key must have 8 to 128 printable ASCII characters");
   TRY_VOID(services.cluster.commit(command));
   return Json{{"note", ""}};
 }
@@ -150,9 +179,7 @@ std::string s3_url(const Volume& volume, std::uint16_t port, const std::string& 
   const bool is_specific =
       address != volume.options.end() && address->second != "0.0.0.0" && address->second != "::";
   const std::string& host = is_specific ? address->second : node_name;
-  const bool has_tls =
-      volume.options.contains("s3.tls-certificate") && volume.options.contains("s3.tls-key");
-  return fmt::format("{}://{}:{}", has_tls ? "https" : "http",
+  return fmt::format("{}://{}:{}", has_s3_certificate(volume) ? "https" : "http",
                      host.contains(':') ? "[" + host + "]" : host, port);
 }
 

@@ -55,6 +55,23 @@ def test_an_object_is_a_file_of_the_keys_user(box):
     wait_for("the gateway's end", lambda: gateway.pid() is None)
 
 
+def test_plain_http_needs_the_word_http(box):
+    node = box.node()
+    gateway = s3.Gateway(Volume.create(node, start=False))
+    said = gateway.command("enable", "port", 9001, options=(), check=False).stderr
+    assert "gluster volume s3 vol enable port 9001 http" in said and "s3.tls-certificate" in said
+    node.gluster("pool", "secure")
+    assert "enable http" in refusal(gateway, "enable") and gateway.status() == []
+    gateway.command("enable", "http")
+    gateway.command("enable", "port", 9001, options=())
+    gateway.command("disable")
+    certificate, key = gateway.new_certificate()
+    node.gluster("volume", "set", "vol", "s3.tls-certificate", certificate, "s3.tls-key", key)
+    assert "has a certificate" in refusal(gateway, "enable", "http")
+    gateway.command("enable", options=())
+    assert gateway.status()[0]["url"].startswith("https://")
+
+
 def test_the_commands_list_keys_and_refuse_bad_input(box):
     node = box.node()
     gateway = s3.Gateway(Volume.create(node, start=False))

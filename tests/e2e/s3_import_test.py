@@ -19,7 +19,7 @@ def test_an_imported_key_works_and_its_secret_is_not_logged(box):
     for lines in ("", "only-one\n", "ab\nlong enough\n", "with space\nlong enough\n", "valid\nshort\n",
                   "valid\nnot ascii é\n", f"valid\n{'x' * 129}\n"):
         assert add("wrong", lines).returncode != 0, lines
-    assert add("former", f"{key.access}\n{key.secret}\n").stdout == "volume s3: success\n"
+    assert add("former", f'{key.access} \r\n "{key.secret}"\r\n').stdout == "volume s3: success\n"
     assert "another key has this access key" in add("again", f"{key.access}\nanother secret\n").stderr
     wait_for("the key", lambda: gateway.knows(key))
     gateway.client(key).put("/moved")

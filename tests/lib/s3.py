@@ -181,9 +181,9 @@ class Gateway:
         self.certificate = None
 
     @classmethod
-    def enabled(cls, volume, port=PORT):
+    def enabled(cls, volume, port=PORT, words=("http",)):
         gateway = cls(volume, port)
-        gateway.command("enable", *(("port", port) if port != PORT else ()))
+        gateway.command("enable", *(("port", port) if port != PORT else ()), *words)
         gateway.wait_until_online()
         return gateway
 

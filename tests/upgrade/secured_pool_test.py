@@ -92,7 +92,7 @@ class Site:
             for volume in self.volumes:
                 credentials.install(host, credentials.authorize(volume, host.name), volume.name)
         nodes[0].gluster("pool", "secure")
-        self.gateway = s3.Gateway.enabled(self.volumes[2])
+        self.gateway = s3.Gateway.enabled(self.volumes[2], words=())  # release 0.5.0 does not know "http"
         self.key = self.gateway.add_key("anna", 1000, "create-buckets")
         self.s3(nodes[0]).put("/bucket")
         self.files = {volume.name: {} for volume in self.volumes}

@@ -19,7 +19,7 @@ await_gateway() {
 # Enables the gateway with the words `$@`, and creates a key and a bucket.
 start_gateway() {
   local key
-  show gluster volume s3 "$volume" enable "$@"
+  show gluster volume s3 "$volume" enable "$@" http
   echo "# gluster volume s3 $volume key add demo uid 0 gid 0"
   key=$("$dir/enter" gluster volume s3 "$volume" key add demo uid 0 gid 0 | cut -d' ' -f3 | paste -sd:)
   (
@@ -73,7 +73,7 @@ compare_objects() {
 
 download_anew() {
   show gluster --mode=script volume s3 "$volume" disable
-  show gluster volume s3 "$volume" enable port "${s3_url##*:}"
+  show gluster volume s3 "$volume" enable port "${s3_url##*:}" http
   await_gateway --head "$s3_url/demo-bucket"
   compare_objects
   echo "restarted the gateway to empty its cache: all $(find "$dir/local/objects" -type f | wc -l) objects have the right content"

@@ -12,6 +12,7 @@
 #include "cli/commands/arguments.h"
 #include "cli/commands/command.h"
 #include "cli/commands/patterns.h"
+#include "cli/commands/services/key_pair.h"
 #include "cli/render/document.h"
 #include "cli/render/fields.h"
 #include "cli/render/show.h"
@@ -41,17 +42,54 @@ std::expected<std::vector<std::int64_t>, Refusal> parse_s3_groups(std::string_vi
   return groups;
 }
 
+/// Reads a whole file, so that a second pair in it is noticed. A person gives two lines, and so does
+/// an input that goes on with commands.
+std::expected<std::string, Refusal> read_key_input(Session& session) {
+  constexpr std::size_t bytes_max = 64 << 10;
+  std::string text;
+  if (!session.has_input_to_itself()) {
+    for (const char* prompt : {"Access key: ", "Secret key: "})
+      text += session.console().ask(session.is_interactive() ? prompt : "").value_or("") + '\n';
+    return text;
+  }
+  while (const std::optional<std::string> line = session.console().ask("")) {
+    text += *line + '\n';
+    if (text.size() > bytes_max)
+      return std::unexpected(
+          Refusal::failure("import reads at most 64 KiB; give only the two keys"));
+  }
+  return text;
+}
+
 /// The pair comes from standard input, because other users can read a command line.
 Parsed import_s3_key(Session& session, Json fields) {
-  for (const auto& [name, prompt] :
-       {std::pair("access_key", "Access key: "), {"secret_key", "Secret key: "}}) {
-    const auto line = session.console().ask(session.is_interactive() ? prompt : "");
-    if (!line)
-      return std::unexpected(Refusal::failure(
-          "import needs two lines on standard input: the access key, and then its secret key"));
-    fields[name] = *line;
-  }
+  TRY(const std::string text, read_key_input(session));
+  const std::expected<KeyPair, std::string> pair = parse_key_pair(text);
+  if (!pair) return std::unexpected(Refusal::failure(pair.error()));
+  fields["access_key"] = pair->id;
+  fields["secret_key"] = pair->secret;
   return request(op::volume_s3_import_key, std::move(fields));
+}
+
+/// args  the optional words, in any order
+Parsed parse_s3_enable(const Session& session, const std::string& volume, Args args) {
+  Json fields = {{"volname", volume},
+                 {"port", 0},
+                 {"http", false},
+                 {"is_script", session.options().script_mode}};
+  for (std::size_t i = 0; i < args.size(); ++i) {
+    if (args[i] == "http") {
+      fields["http"] = true;
+    } else if (args[i] == "port" && i + 1 < args.size() && fields["port"] == 0) {
+      fields["port"] = parse_count(args[++i], UINT16_MAX).value_or(0);
+      if (fields["port"] == 0)
+        return std::unexpected(Refusal::usage(
+            fmt::format("'{}' is not a valid port; give a number from 1 to 65535", args[i])));
+    } else {
+      return std::unexpected(Refusal::usage());
+    }
+  }
+  return request(op::volume_s3_enable, std::move(fields));
 }
 
 /// args  NAME uid UID gid GID, followed by the optional words in any order
@@ -86,14 +124,7 @@ Parsed parse_s3(Session& session, Args args) {
     return args.size() > words.size() && std::equal(words.begin(), words.end(), args.begin() + 1);
   };
   const std::size_t count = args.size();
-  if (count == 2 && begins({"enable"}))
-    return request(op::volume_s3_enable, {{"volname", args[0]}, {"port", 0}});
-  if (count == 4 && begins({"enable", "port"})) {
-    const std::int64_t port = parse_count(args[3], UINT16_MAX).value_or(0);
-    if (port > 0) return request(op::volume_s3_enable, {{"volname", args[0]}, {"port", port}});
-    return std::unexpected(Refusal::usage(
-        fmt::format("'{}' is not a valid port; give a number from 1 to 65535", args[3])));
-  }
+  if (begins({"enable"})) return parse_s3_enable(session, args[0], args.subspan(2));
   if (count == 2 && begins({"disable"}))
     return request(op::volume_s3_disable, {{"volname", args[0]}});
   if (count == 2 && begins({"status"}))

@@ -53,6 +53,60 @@ TEST(Authorize, AsksForRootSquashAndShowsIt) {
   EXPECT_EQ(Json::parse(granted.out)["volAuthorize"]["rootSquash"], true);
 }
 
+Ran import_key(std::vector<std::string> lines) {
+  return run({"volume", "s3", "v", "key", "add", "old", "uid", "1", "gid", "1", "import"},
+             {success()}, std::move(lines));
+}
+
+TEST(S3Import, ReadsAPairAsPeopleSaveIt) {
+  for (const Words& lines :
+       {Words{"AKIA1", "se cr=et/+"},
+        {"\xEF\xBB\xBF"
+         "AKIA1\r",
+         "se cr=et/+\r", "\r"},
+        {"", "  AKIA1\t", "", "\tse cr=et/+ "},
+        {"\"AKIA1\"", "'se cr=et/+'"},
+        {"AKIA1\rse cr=et/+\r"},
+        {"Access key: AKIA1", "Secret key: se cr=et/+"},
+        {"AKIA1", "aws_secret_access_key=se cr=et/+"},
+        {"# old", "[default]", "aws_secret_access_key = se cr=et/+", "region = x",
+         "aws_access_key_id = AKIA1"},
+        {"export AWS_ACCESS_KEY_ID=AKIA1", "export AWS_SECRET_ACCESS_KEY=\"se cr=et/+\""},
+        {"\xEF\xBB\xBF"
+         "Access key ID,Secret access key\r",
+         "AKIA1,se cr=et/+\r"},
+        {"User name;Access key ID;Secret access key", "anna;\"AKIA1\";\"se cr=et/+\""}}) {
+    const Ran ran = import_key(lines);
+    ASSERT_EQ(ran.requests.size(), 1U) << lines[0] << ran.err;
+    EXPECT_EQ(ran.requests[0].args["access_key"], "AKIA1");
+    EXPECT_EQ(ran.requests[0].args["secret_key"], "se cr=et/+");
+  }
+  EXPECT_EQ(import_key({"AKIA1", "\" 'secret' \""}).requests.at(0).args["secret_key"],
+            " 'secret' ");
+}
+
+TEST(S3Import, RefusesWhatCouldMeanTwoThingsAndQuotesNoSecret) {
+  const std::string id = "aws_access_key_id=AKIA1", secret = "aws_secret_access_key=hidden";
+  for (const auto& [lines, cause] :
+       {std::pair(Words{"AKIA1", "hidden", "more"}, "two lines"),
+        {{}, "two lines"},
+        {{"[a]", id, secret, "[b]", id, secret}, "several"},
+        {{id, secret, "aws_session_token=x"}, "session token"},
+        {{id, secret + " # old"}, "comment"},
+        {{"Access key ID,Secret access key", "A,hidden", "B,hidden"}, "one row"},
+        {{"AKIA1", "hidden\u00a0"}, "non-breaking space"},
+        {{std::string("\xff\xfe"
+                      "A\0",
+                      4)},
+         "UTF-16"},
+        {{"AKIA1", std::string(1 << 17, 'x')}, "64 KiB"}}) {
+    const Ran ran = import_key(lines);
+    EXPECT_TRUE(ran.requests.empty() && ran.exit_code != 0) << cause;
+    EXPECT_TRUE(ran.printed().contains(cause) && !ran.printed().contains("hidden"))
+        << ran.printed();
+  }
+}
+
 TEST(Arguments, OfLabelsMaintenanceAndSparesAreChecked) {
   using Words = std::vector<std::string>;
   for (const Words& words : {Words{"peer", "label", "h"},
@@ -214,7 +268,7 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "volume provisioner <VOLNAME> {add <NAME> <DIRECTORY> | list | remove <NAME>}",
       "volume qos <VOLNAME> {list | status | remove {uid <UID> | client <ADDRESS>} | "
       "set {uid <UID> | client <ADDRESS>} [weight <N>] [iops <N>] [bandwidth <SIZE>]}",
-      "volume s3 <VOLNAME> {enable [port <PORT>] | disable | status | key list | "
+      "volume s3 <VOLNAME> {enable [port <PORT>] [http] | disable | status | key list | "
       "key remove <NAME> | key add <NAME> uid <UID> gid <GID> [groups <GID,...>] "
       "[create-buckets] [read-only] [import]}",
       "volume salvage <VOLNAME> {list [<TEXT>] | restore <GFID> | purge [<GFID>]}",
