@@ -79,6 +79,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"recycle-down", "recycle", "recycle bins do not expire", of_volume, true},
     {"recycle-early", "recycle", "deleted files expire early", of_volume},
     {"s3-down", "s3", "S3 gateways are offline", of_volume, true},
+    {"s3-policy", "s3", "statements in the policies of S3 buckets can never apply", of_volume},
     {"s3-lifecycle-late", "s3", "lifecycle rules of S3 buckets are not applied", of_volume},
     {"s3-lifecycle-day", "s3", "lifecycle rules of S3 buckets use a shortened day", of_volume},
     {"georep-faulty", "geo-replication", "geo-replication sessions are faulty", of_volume},

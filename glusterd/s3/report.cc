@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 
+#include "core/text/name_text.h"
 #include "glusterd/commands/reporting.h"
 #include "glusterd/s3/s3.h"
 #include "glusterd/state/json_text.h"
@@ -49,6 +50,15 @@ void check_s3_lifecycle(const ClusterState& state, const S3Facts& gateway, Findi
                     "objects early",
                     volume),
         fmt::format("Run 'gluster volume reset {} debug.s3-lifecycle-day'", volume));
+}
+
+void check_s3_policies(const S3Facts& gateway, Findings& all) {
+  for (const auto& [bucket, fault] : gateway.status.faulty_policies)
+    all.about(gateway.volume)
+        .problem(coded("s3-policy"),
+                 fmt::format("a part of the policy of bucket {} of volume {} can never apply. {}",
+                             bucket, gateway.volume, name_text::for_terminal(fault)),
+                 "Correct the statement, and store the policy again with an S3 client");
 }
 
 }  // namespace
@@ -115,6 +125,7 @@ void S3Gateways::add_metrics(Services&, const NodeFacts&, MetricsText& out) cons
 void S3Gateways::check(Services& services, const NodeFacts&, Findings& all) {
   for (const S3Facts& gateway : gateways_) {
     check_s3_lifecycle(services.cluster.state(), gateway, all);
+    check_s3_policies(gateway, all);
     if (gateway.is_online()) continue;
     all.about(gateway.volume)
         .problem(coded("s3-down"),

@@ -10,6 +10,8 @@ namespace {
 
 /// Followed by STATUS.OPERATION.
 constexpr std::string_view requests_prefix = "requests.";
+/// Followed by the name of a bucket.
+constexpr std::string_view policy_prefix = "faulty_policy.";
 
 }  // namespace
 
@@ -21,6 +23,8 @@ Dict GatewayStatus::encode() const {
   fields.set_uint(DictKey("bytes_sent"), bytes_sent);
   fields.set_uint(DictKey("lifecycle_deletions"), lifecycle_deletions);
   fields.set_text(DictKey("late_buckets"), late_buckets);
+  for (const auto& [bucket, fault] : faulty_policies)
+    fields.set_text(DictKey(fmt::format("{}{}", policy_prefix, bucket)), fault);
   for (const auto& [kind, count] : requests) {
     const std::string key =
         fmt::format("{}{}.{}", requests_prefix, kind.http_status, kind.operation);
@@ -41,6 +45,9 @@ GatewayStatus GatewayStatus::decode(const Dict& fields) {
                        .late_buckets = std::string(fields.get_text("late_buckets").value_or(""))};
   for (const auto& [key, value] : fields) {
     const std::string_view text = key.text();
+    if (text.starts_with(policy_prefix))
+      status.faulty_policies.emplace(text.substr(policy_prefix.size()),
+                                     fields.get_text(text).value_or(""));
     if (!text.starts_with(requests_prefix)) continue;
     const char* const end = text.data() + text.size();
     RequestKind kind;

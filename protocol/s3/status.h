@@ -40,6 +40,9 @@ struct GatewayStatus {
   std::uint64_t lifecycle_deletions = 0;
   /// The first few buckets whose rules have had no complete pass for three days, with commas.
   std::string late_buckets = {};
+  /// For the first few buckets whose stored policy has a statement that can never apply: why.
+  std::map<std::string, std::string> faulty_policies = {};
+  static constexpr std::size_t faulty_policies_max = 20;
 
   Dict encode() const;
   /// Ignores unknown keys, which a later release may add.

@@ -8,9 +8,10 @@ from lib.case import timeout
 from lib.clocks import DAY, NodeClock
 from lib.pool import PoolVolume, connected, make_pool
 from lib.s3_locks import WITH_LOCK, locked, set_default
+from lib.s3_policies import set_policy, statement
 from lib.s3_rules import PAST, after_days, rule, set_rules
 from lib.s3_versions import delete_version, put_version
-from lib.s3_wire import entries, refused
+from lib.s3_wire import entries, refused, upload_form
 from lib.shell import wait_for, wait_for_daemon
 
 
@@ -29,7 +30,10 @@ def check_slow_clock_dates_nothing(box, count, *form):
     _, clock, client, other = pool_with_gateways(box, count, *form)
     set_default(client, "/locked", "<Mode>COMPLIANCE</Mode><Days>30</Days>")
     kept = put_version(client, "/locked/a", b"data")
+    set_policy(client, "/locked", statement("Allow", "*", "PutObject", "locked/form"))
     with clock.wrong_by(-40 * DAY, client):
+        visitor = s3.Client(client.host, client.port, None)
+        refused(visitor, 503, "ServiceUnavailable", "POST", "/locked", **upload_form("form", "data"))
         for method, path in ("PUT", "/locked/b"), ("PUT", "/bucket/b"), ("DELETE", "/locked/a"):
             assert b"clock" in refused(client, 503, "ServiceUnavailable", method, path).body
         assert client.get("/locked/a") == b"data"

@@ -120,3 +120,28 @@ def test_health_reports_rules_that_cannot_be_applied_and_a_read_only_volume_has_
     volume.reset("debug.error-gen")
     wait_for("a complete pass", lambda: "s3-lifecycle-late" not in problem_codes(volume.node), timeout_s=60, poll_s=1)
     assert client.listing("/bucket") == {}
+
+
+def test_a_rule_removes_all_versions_of_an_old_object(box):
+    _, client, _ = gateway_and_mount(box, options=SHORT_DAY)
+    set_versioning(client, "/bucket")
+    for key in "tmp/a", "tmp/a", "kept", "kept":
+        client.put(f"/bucket/{key}")
+    client.delete("/bucket/tmp/a")
+    client.put("/bucket/tmp/a")
+    everything = rule("<Prefix>tmp/</Prefix>",
+                      "<Expiration><Days>1</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>")
+    set_rules(client, "/bucket", everything)
+    wait_for("the pass", lambda: [one.key for one in versions(client, "/bucket")] == ["kept", "kept"], timeout_s=30)
+    client.put("/locked", headers=WITH_LOCK)
+    assert set_rules(client, "/locked", everything, expected=400).code() == "InvalidRequest"
+
+
+def test_the_abort_date_is_not_later_than_the_end_of_an_idle_upload(box):
+    _, client, _ = gateway_and_mount(box)
+    set_rules(client, "/bucket", rule("", "<AbortIncompleteMultipartUpload><DaysAfterInitiation>30"
+                                          "</DaysAfterInitiation></AbortIncompleteMultipartUpload>"))
+    created = client.expect(200, "POST", "/bucket/a", query={"uploads": ""})
+    listed = client.expect(200, "GET", "/bucket/a", query={"uploadId": created.texts("UploadId")[0]})
+    for reply in created, listed:
+        assert 6.9 < (parsedate_to_datetime(reply.headers["x-amz-abort-date"]).timestamp() - time.time()) / 86400 <= 7

@@ -15,7 +15,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string stored = settings->encode(gfid);
   const std::optional<BucketSettings> again = BucketSettings::decode(stored, gfid);
   check(again && again->encode(gfid) == stored, "settings survive encoding");
-  const PolicyRequest request{"anna", "ListBucket", "bucket", "a/b", true, "192.0.2.1", "a/"};
+  const PolicyRequest request{
+      "anna",
+      "ListBucket",
+      "bucket",
+      "a/b",
+      {*Fields::parse_query(
+          "aws:username=anna&aws:sourceip=192.0.2.1&s3:prefix=a/&s3:max-keys=5")}};
   if (settings->policy && settings->policy->decide(request) == BucketPolicy::Verdict::allow)
     check(settings->policy->allows_somewhere(request), "an Allow comes from a statement");
   return 0;

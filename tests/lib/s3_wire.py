@@ -31,6 +31,13 @@ def signed_head(client, method, target, headers):
     return f"{method} {target} HTTP/1.1\r\n{lines}\r\n".encode()
 
 
+def upload_form(key, data, **fields):
+    """The body and the headers of an unsigned upload from a form, as arguments of Client.request."""
+    parts = "".join(f'--x\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                    for name, value in {"key": key, **fields, "file": data}.items())
+    return {"body": f"{parts}--x--\r\n".encode(), "headers": {"Content-Type": "multipart/form-data; boundary=x"}}
+
+
 def connect(client):
     return socket.create_connection((client.host, client.port), timeout=120)
 

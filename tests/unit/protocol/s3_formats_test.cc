@@ -53,7 +53,8 @@ TEST(S3GatewayStatus, SurvivesEncodingAndIgnoresUnknownFields) {
       .connections = 2,
       .bytes_received = 1ULL << 40,
       .bytes_sent = 4,
-      .requests = {{{"GetObject", 200}, 5}, {{"GetObject", 404}, 6}, {{"PutObject", 200}, 7}}};
+      .requests = {{{"GetObject", 200}, 5}, {{"GetObject", 404}, 6}, {{"PutObject", 200}, 7}},
+      .faulty_policies = {{"a.bucket", "Statement 1: why"}}};
   Dict fields = status.encode();
   for (const char* key : {"later", "requests.", "requests.200", "requests.x.GetObject"})
     fields.set_uint(DictKey(key), 1);

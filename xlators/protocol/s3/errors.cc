@@ -15,8 +15,8 @@ std::string_view remedy_for(const Error& error) {
   const Code code = code_of(error);
   if (error == Errno::rofs) return " The volume is read-only, WORM or a secondary.";
   if (code == codes::access_denied)
-    return " The owners, modes and ACLs of the files must admit the user of the access key. Change "
-           "them through a mount.";
+    return " The owners, modes and ACLs of the files must admit the user of the access key, or the "
+           "bucket's owner if a policy allows the request. Change them through a mount.";
   if (code == codes::quota_exceeded)
     return " Delete objects or unfinished uploads, or have the limit raised. An object that is "
            "being replaced counts until its upload ends.";

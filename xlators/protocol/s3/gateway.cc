@@ -13,6 +13,7 @@
 #include "protocol/previous_release.h"
 #include "protocol/s3/status.h"
 #include "xlators/protocol/s3/lifecycle/scheduler.h"
+#include "xlators/protocol/s3/policy/stored_policies.h"
 #include "xlators/protocol/s3/server.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -79,6 +80,7 @@ class Gateway final : public Xlator {
     server_.start();
     server_.listen(options_.endpoint());
     nursery_.spawn([this] { maintain(); });
+    nursery_.spawn([this] { policies_.watch(); });
     return Void{};
   }
 
@@ -111,6 +113,7 @@ class Gateway final : public Xlator {
     if (op.op != status_ipc) return next(call, op);
     GatewayStatus status = server_.status();
     lifecycle_.add_to(status);
+    policies_.add_to(status);
     Ipc::Reply reply{.xdata = status.encode()};
     reply.xdata.set_int(previous_release::obeys_bucket_settings, 1);
     return reply;
@@ -179,6 +182,7 @@ class Gateway final : public Xlator {
   SharedState shared_{*this, log_};
   Server server_{shared_};
   LifecycleScheduler lifecycle_{shared_};
+  StoredPolicies policies_{shared_};
 };
 
 }  // namespace ashlar::s3

@@ -5,10 +5,10 @@
 
 #include <algorithm>
 
-#include "protocol/json/bytes.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/text/json_reader.h"
 
 namespace ashlar::s3 {
 namespace {
@@ -69,7 +69,7 @@ bool needs_no_condition(std::string_view field) {
 Result<FormPolicy> FormPolicy::parse(std::string_view encoded) {
   std::string digits(encoded);
   std::erase_if(digits, [](char c) { return c == '\r' || c == '\n'; });
-  const Json document = json_bytes::parse(from_base64(digits).value_or(""));
+  TRY(const Json document, parse_json(from_base64(digits).value_or("null"), codes::invalid_policy));
   const auto* members = document.get_ptr<const Json::object_t*>();
   if (members == nullptr)
     return refuse(codes::invalid_policy, "The policy must be a JSON object in base64.");

@@ -60,13 +60,15 @@ class KeyExpiry {
     const Iatt& stat = object.node.stat;
     const Fields tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
     const RuleSubject subject{locked_.key().text(), stat.size, &tags};
-    const std::int64_t dated_s = std::max(stat.mtime, stat.ctime).sec;
-    std::optional<Expiry> expiry = rules_.of_current(subject, dated_s, day_);
+    std::int64_t dated_s = std::max(stat.mtime, stat.ctime).sec;
     const bool is_from_mount = object.metadata == ObjectMetadata::derived(stat);
-    if (is_from_mount && is_due(bucket_, expiry)) {
+    if (is_from_mount && is_due(bucket_, rules_.of_current(subject, dated_s, day_))) {
       TRY(const std::int64_t changed_s, last_change_on_bricks(bucket_.files(), object.node.inode));
-      expiry = rules_.of_current(subject, std::max(dated_s, changed_s), day_);
+      dated_s = std::max(dated_s, changed_s);
     }
+    if (const auto of_all = rules_.of_all_versions(subject, dated_s, day_); is_due(bucket_, of_all))
+      return expire_all(*of_all);
+    const std::optional<Expiry> expiry = rules_.of_current(subject, dated_s, day_);
     if (!is_due(bucket_, expiry)) return Void{};
     TRY_VOID(prepare(*expiry));
     if (bucket_.settings().has_versions())
@@ -74,6 +76,13 @@ class KeyExpiry {
     else
       TRY_VOID(locked_.remove(*current));
     ++deletions_;
+    return Void{};
+  }
+
+  /// The current version goes last, so that an interruption brings no old one back.
+  Result<Void> expire_all(const Expiry& expiry) {
+    for (std::size_t left = versions_.size(); left > 0 && deletions_ < deletions_max; --left)
+      TRY_VOID(remove_if_due(versions_.back(), expiry));
     return Void{};
   }
 

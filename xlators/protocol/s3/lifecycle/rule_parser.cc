@@ -87,7 +87,8 @@ Result<RuleFilter> read_filter(const XmlElement& rule) {
 }
 
 Result<Void> read_expiration(const XmlElement& element, LifecycleRule& rule) {
-  TRY_VOID(element.check_children({"Days", "Date", "ExpiredObjectDeleteMarker"}));
+  TRY_VOID(element.check_children(
+      {"Days", "Date", "ExpiredObjectDeleteMarker", "ExpiredObjectAllVersions"}));
   TRY(rule.days, number_in(element, "Days", 1, rule_days_max));
   if (const auto text = element.word_of("Date")) {
     const std::optional<FileTime> date = parse_exact_iso_date(*text);
@@ -103,6 +104,26 @@ Result<Void> read_expiration(const XmlElement& element, LifecycleRule& rule) {
   if (element.children.empty() || count > 1 || (!rule.expires_markers && markers != "false"))
     return refuse(codes::malformed_xml,
                   "An Expiration needs one of Days, Date and ExpiredObjectDeleteMarker.");
+  const std::string_view all = element.word_of("ExpiredObjectAllVersions").value_or("false");
+  rule.expires_all_versions = all == "true";
+  if (rule.expires_all_versions ? !rule.days : all != "false")
+    return refuse(codes::malformed_xml,
+                  "ExpiredObjectAllVersions must be true or false, and true needs Days.");
+  return Void{};
+}
+
+/// As at MinIO, a number of versions to keep needs no days.
+Result<Void> read_old_expiration(const XmlElement& element, LifecycleRule& rule) {
+  TRY_VOID(element.check_children({"NoncurrentDays", "NewerNoncurrentVersions"}));
+  TRY(const auto kept, number_in(element, "NewerNoncurrentVersions", 0, 100));
+  rule.old_versions_kept = kept.value_or(0);
+  const bool keeps_some = rule.old_versions_kept > 0;
+  TRY(const auto days, number_in(element, "NoncurrentDays", keeps_some ? 0 : 1, rule_days_max));
+  if (!days && !keeps_some)
+    return refuse(
+        codes::malformed_xml,
+        "NoncurrentVersionExpiration needs NoncurrentDays, or NewerNoncurrentVersions above 0.");
+  rule.old_days = days.value_or(0);
   return Void{};
 }
 
@@ -111,12 +132,7 @@ Result<Void> read_rule_actions(const XmlElement& element, LifecycleRule& rule) {
   const XmlElement* old = element.child("NoncurrentVersionExpiration");
   const XmlElement* uploads = element.child("AbortIncompleteMultipartUpload");
   if (current != nullptr) TRY_VOID(read_expiration(*current, rule));
-  if (old != nullptr) {
-    TRY_VOID(old->check_children({"NoncurrentDays", "NewerNoncurrentVersions"}));
-    TRY(rule.old_days, required_days(*old, "NoncurrentDays"));
-    TRY(const auto kept, number_in(*old, "NewerNoncurrentVersions", 1, 100));
-    rule.old_versions_kept = kept.value_or(0);
-  }
+  if (old != nullptr) TRY_VOID(read_old_expiration(*old, rule));
   if (uploads != nullptr) {
     TRY_VOID(uploads->check_children({"DaysAfterInitiation"}));
     TRY(rule.upload_days, required_days(*uploads, "DaysAfterInitiation"));
@@ -170,7 +186,11 @@ Result<Lifecycle> Lifecycle::parse(std::string_view document) {
   XmlWriter xml("LifecycleConfiguration");
   std::set<std::string> ids;
   for (const XmlElement& element : root.children) {
-    TRY(LifecycleRule rule, read_rule(element));
+    TRY(LifecycleRule rule, read_rule(element).transform_error([&](const Error& error) {
+      return refuse(code_of(error), fmt::format("The rule that begins in line {}: {}", element.line,
+                                                message_of(error)))
+          .error();
+    }));
     if (rule.id.empty()) rule.id = fmt::format("{}-{}", digest, ids.size() + 1);
     if (!ids.insert(rule.id).second)
       return refuse(codes::invalid_argument, "Two rules have the same ID.");

@@ -52,6 +52,13 @@ std::optional<Expiry> Lifecycle::of_current(const RuleSubject& version, std::int
   });
 }
 
+std::optional<Expiry> Lifecycle::of_all_versions(const RuleSubject& current, std::int64_t changed_s,
+                                                 RuleDay day) const {
+  return earliest_expiry(rules, current, [&](const LifecycleRule& rule) {
+    return rule.expires_all_versions ? after_days(changed_s, rule.days, day) : std::nullopt;
+  });
+}
+
 std::optional<Expiry> Lifecycle::of_old(const RuleSubject& version, std::int64_t since_s,
                                         std::size_t newer_count, RuleDay day) const {
   return earliest_expiry(rules, version, [&](const LifecycleRule& rule) -> DueTime {

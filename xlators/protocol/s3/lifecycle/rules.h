@@ -45,6 +45,7 @@ struct LifecycleRule {
   /// Of the current version.
   std::optional<std::int64_t> days, date_s;
   bool expires_markers = false;
+  bool expires_all_versions = false;  ///< The old versions go when `days` make the current one due.
   std::optional<std::int64_t> old_days;
   std::int64_t old_versions_kept = 0;
   std::optional<std::int64_t> upload_days;
@@ -68,6 +69,9 @@ struct Lifecycle {
   /// changed_s  the later of the file's mtime and ctime
   std::optional<Expiry> of_current(const RuleSubject& version, std::int64_t changed_s,
                                    RuleDay day) const;
+  /// As of_current, for the rules that remove all versions of the key.
+  std::optional<Expiry> of_all_versions(const RuleSubject& current, std::int64_t changed_s,
+                                        RuleDay day) const;
   /// newer_count  the old versions of the key that are newer, without markers
   std::optional<Expiry> of_old(const RuleSubject& version, std::int64_t since_s,
                                std::size_t newer_count, RuleDay day) const;

@@ -3,10 +3,7 @@
 
 #include <unistd.h>
 
-#include <set>
-
 #include "core/text/units.h"
-#include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/lifecycle/pass.h"
 #include "xlators/protocol/s3/store/settings_file.h"
@@ -94,12 +91,7 @@ void LifecycleScheduler::keep_scanning() {
 
 Result<Void> LifecycleScheduler::scan() {
   constexpr std::size_t late_bytes_max = 300;
-  const Files own = shared_.files_of(nullptr).housekeeping();
-  std::set<std::string> names;
-  TRY_VOID(own.read_directory(own.inodes().root(), {.is_plain = true}, [&](DirEntry& entry) {
-    if (is_bucket_name(entry.name)) names.insert(std::move(entry.name));
-    return true;
-  }));
+  TRY(const std::vector<std::string> names, bucket_names(shared_.files_of(nullptr)));
   Result<Void> outcome = Void{};
   std::string late;
   for (const std::string& name : names) {

@@ -5,7 +5,9 @@
 #include "protocol/s3/locked_objects.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/store/removal.h"
+#include "xlators/protocol/s3/store/settings_file.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 #include "xlators/protocol/s3/versions/history_directory.h"
@@ -13,28 +15,35 @@
 namespace ashlar::s3 {
 namespace {
 
-/// Returns the buckets that the caller may read, among the names with the prefix after `marker`.
-Result<std::map<std::string, FileTime>> readable_buckets(const Files& files,
-                                                         std::string_view prefix,
-                                                         std::string_view marker) {
-  std::vector<std::string> names;
-  TRY_VOID(files.housekeeping().read_directory(
-      files.inodes().root(), {.is_plain = true}, [&](DirEntry& entry) {
-        if (is_bucket_name(entry.name) && entry.name.starts_with(prefix) && entry.name > marker)
-          names.push_back(std::move(entry.name));
-        return true;
-      }));
-  std::sort(names.begin(), names.end());
-  names.erase(std::unique(names.begin(), names.end()), names.end());
+/// Returns the bucket if the caller may list some of it. The owner and root see it under any policy.
+Result<std::optional<Bucket>> visible_bucket(const Exchange& exchange, const std::string& name) {
+  TRY(const Bucket bucket, Bucket::find(exchange.files(), name));
+  if (!bucket.check_owner()) {
+    const Result<Bucket> configured = load_settings(bucket);
+    // Damaged settings of one bucket must not hide the others.
+    if (!configured && !is_refused(configured.error())) return std::unexpected(configured.error());
+    const auto verdict =
+        configured ? verdict_on_listing(exchange, *configured) : BucketPolicy::Verdict::none;
+    if (verdict == BucketPolicy::Verdict::allow) return bucket;
+    if (verdict == BucketPolicy::Verdict::deny) return std::nullopt;
+  }
+  TRY_VOID(bucket.files().check_readable(bucket.node().inode));
+  return bucket;
+}
+
+/// Returns the visible buckets among the names with the prefix after `marker`.
+Result<std::map<std::string, FileTime>> visible_buckets(const Exchange& exchange,
+                                                        std::string_view prefix,
+                                                        std::string_view marker) {
+  TRY(std::vector<std::string> names, bucket_names(exchange.files()));
+  std::erase_if(names,
+                [&](const auto& name) { return !name.starts_with(prefix) || name <= marker; });
   std::map<std::string, FileTime> buckets;
   TRY_VOID(for_each_in_parallel(names.size(), [&](std::size_t i) -> Result<Void> {
-    const Result<Bucket> bucket = Bucket::find(files, names[i]);
-    const Result<Void> readable =
-        bucket ? files.check_readable(bucket->node().inode) : std::unexpected(bucket.error());
-    if (readable) buckets.emplace(names[i], bucket->node().stat.ctime);
-    if (readable || is_gone(readable.error()) || code_of(readable.error()).status < 500)
-      return Void{};
-    return readable;
+    const Result<std::optional<Bucket>> bucket = visible_bucket(exchange, names[i]);
+    if (bucket && *bucket) buckets.emplace(names[i], (*bucket)->node().stat.ctime);
+    if (bucket || is_gone(bucket.error()) || code_of(bucket.error()).status < 500) return Void{};
+    return std::unexpected(bucket.error());
   }));
   return buckets;
 }
@@ -82,7 +91,7 @@ Result<Void> list_buckets(Exchange& exchange) {
   if (count_max == 0 || !marker)
     return refuse(codes::invalid_argument,
                   "max-buckets must be positive, and the continuation token must be from a reply.");
-  TRY(const auto buckets, readable_buckets(exchange.files(), query.get("prefix"), *marker));
+  TRY(const auto buckets, visible_buckets(exchange, query.get("prefix"), *marker));
   XmlWriter xml("ListAllMyBucketsResult");
   exchange.write_user(xml, "Owner", exchange.authentication.key->uid);
   xml.open("Buckets");

@@ -16,7 +16,7 @@ namespace ashlar::s3 {
 namespace {
 
 struct OpenSource : OpenObject {
-  Files files;  ///< With the identity that the request has in the source's bucket.
+  Bucket bucket;  ///< With the identity that the request has in it.
 };
 
 Result<OpenSource> open_copy_source(const Exchange& exchange, const CopySource& name) {
@@ -26,28 +26,32 @@ Result<OpenSource> open_copy_source(const Exchange& exchange, const CopySource& 
   TRY(Bucket bucket, Bucket::find(exchange.files(), name.bucket));
   TRY_VOID(check_expected_owner(bucket, headers.find("x-amz-source-expected-bucket-owner")));
   TRY(bucket, load_settings(bucket));
-  TRY(bucket,
-      authorize(exchange, bucket, name.version_id ? "GetObjectVersion" : "GetObject", name.key));
+  const Intent intent{name.version_id ? "GetObjectVersion" : "GetObject", name.key,
+                      name.version_id};
+  TRY(bucket, authorize(exchange, bucket, intent));
   Result<OpenObject> source = open_version(bucket, name.key, name.version_id, true);
   // The headers about a delete marker would seem to describe the destination.
   if (!source && code_of(source.error()) == codes::no_such_key) return key_not_found();
   if (!source && code_of(source.error()) == codes::method_not_allowed)
     return refuse(codes::invalid_request, "The source of a copy must not be a delete marker.");
-  if (!source) return std::unexpected(source.error());
+  if (!source) {
+    exchange.unallowed = missing_permission(bucket, intent);
+    return std::unexpected(source.error());
+  }
   if (evaluate_read_conditions(headers, "x-amz-copy-source-", source->metadata) !=
       ReadVerdict::proceed)
     return condition_failed();
   if (!source->version_id.empty())
     exchange.response.headers.add("x-amz-copy-source-version-id", source->version_id);
-  return OpenSource{*std::move(source), bucket.files()};
+  return OpenSource{*std::move(source), bucket};
 }
 
 Result<ContentDigests> copy_data(const Exchange& exchange, const OpenSource& source,
                                  ByteRange range, const BlockWriter& write,
                                  const ChecksumKind* kind) {
   ContentHasher hasher(kind);
-  TRY_VOID(
-      transfer(file_blocks(exchange.budget(), source.files, source.fd, range), &hasher, write));
+  TRY_VOID(transfer(file_blocks(exchange.budget(), source.bucket.files(), source.fd, range),
+                    &hasher, write));
   return hasher.finish();
 }
 
@@ -59,8 +63,8 @@ Result<bool> is_replaced(const Fields& headers, std::string_view name) {
 }
 
 /// Returns the headers and the tags that the copy gets.
-Result<NewObject> describe_copy(const Exchange& exchange, const CopySource& name,
-                                const Object& source, bool replaces_headers) {
+Result<NewObject> describe_copy(Exchange& exchange, const CopySource& name,
+                                const OpenSource& source, bool replaces_headers) {
   const Fields& headers = exchange.request.headers;
   NewObject object{.condition = WriteCondition::from(headers)};
   TRY(object.metadata.headers,
@@ -70,6 +74,11 @@ Result<NewObject> describe_copy(const Exchange& exchange, const CopySource& name
   TRY(const bool replaces_tags, is_replaced(headers, "x-amz-tagging-directive"));
   TRY(object.tags, replaces_tags ? tags_from_header(headers.get("x-amz-tagging"))
                                  : tags_from_xattr(source.node.xattrs.get_bytes(xattrs::tags)));
+  if (replaces_tags) return object;
+  exchange.copied_tags = object.tags;
+  const Intent read_tags{name.version_id ? "GetObjectVersionTagging" : "GetObjectTagging", name.key,
+                         name.version_id};
+  if (!object.tags.empty()) TRY_VOID(check_further_action(exchange, source.bucket, read_tags));
   return object;
 }
 
@@ -89,7 +98,7 @@ Result<Void> rewrite_xattrs(const Files& files, const Object& source, NewObject&
 
 Result<Void> copy_object(Exchange& exchange) {
   const Request& request = exchange.request;
-  TRY(const Bucket bucket, exchange.bucket());
+  TRY(Bucket bucket, exchange.bucket());
   TRY(const Key key, Key::parse(request.key));
   TRY(const CopySource name, CopySource::parse(request.headers.get("x-amz-copy-source")));
   if (request.headers.has("x-amz-copy-source-range"))
@@ -98,6 +107,10 @@ Result<Void> copy_object(Exchange& exchange) {
   TRY(const ChecksumKind* kind, requested_checksum_kind(request.headers));
   TRY(const OpenSource source, open_copy_source(exchange, name));
   TRY(NewObject object, describe_copy(exchange, name, source, replaces_headers));
+  // The conditions of a policy can test the tags, which are known only now.
+  if (bucket.settings().policy) {
+    TRY(bucket, exchange.bucket());
+  }
   TRY_VOID(admit_upload(exchange, bucket, key, request.headers, object));
   const bool is_onto_itself = name.bucket == request.bucket && name.key == request.key;
   if (kind == nullptr) kind = source.metadata.checksum.kind;

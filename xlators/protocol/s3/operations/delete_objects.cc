@@ -16,21 +16,57 @@ namespace {
 using PathSet = std::map<std::vector<std::string>, Bucket>;
 using Outcomes = std::vector<Result<Deleted>>;
 
-/// Carries out deletions of one key, of which either all or none name a version. A key that cannot
-/// exist counts as deleted.
+Intent intent_of(const Deletion& deletion, std::string_view key) {
+  return {deletion.version_id ? "DeleteObjectVersion" : "DeleteObject", key, deletion.version_id};
+}
+
+/// Returns the view with which to delete, and adds to the deletion what the policy permits.
+Result<Bucket> admit_deletion(const Exchange& exchange, const Bucket& found, std::string_view key,
+                              Deletion& deletion) {
+  const std::optional<std::string_view> id = deletion.version_id;
+  TRY(Bucket bucket, authorize(exchange, found, intent_of(deletion, key)));
+  const DeleteCondition& condition = deletion.condition;
+  if (condition.if_match.value_or("*") != "*" || condition.size || condition.mtime_s)
+    TRY_VOID(
+        check_further_action(exchange, bucket, {id ? "GetObjectVersion" : "GetObject", key, id}));
+  deletion.may_destroy_null =
+      check_not_denied(exchange, found, {id ? "DeleteObject" : "DeleteObjectVersion", key, id});
+  deletion.bypasses_governance = bypasses_governance(exchange, found, key, id);
+  return bucket;
+}
+
+/// Carries out deletions of one key in their order. A key that cannot exist counts as deleted.
 /// emptied  gets the path that may need pruning
-Result<Outcomes> delete_key(const Exchange& exchange, const Bucket& found, std::string_view text,
-                            std::vector<Deletion>& deletions, PathSet& emptied) {
-  const bool is_by_id = deletions.front().version_id.has_value();
-  TRY(const Bucket bucket,
-      authorize(exchange, found, is_by_id ? "DeleteObjectVersion" : "DeleteObject", text));
+Outcomes delete_key(const Exchange& exchange, const Bucket& found, std::string_view text,
+                    std::span<Deletion> deletions, PathSet& emptied) {
+  std::vector<Result<Bucket>> views;
+  for (Deletion& deletion : deletions)
+    views.push_back(admit_deletion(exchange, found, text, deletion));
   const Result<Key> key = Key::parse(text);
-  if (!key) return Outcomes(deletions.size(), Deleted{Absence::durable});
-  const bool bypasses = bypasses_governance(exchange, found, text);
-  for (Deletion& deletion : deletions) deletion.bypasses_governance = bypasses;
-  Outcomes outcomes = remove_versions(bucket, *key, deletions);
-  if (std::ranges::any_of(outcomes, [](const Result<Deleted>& one) { return one.has_value(); }))
-    emptied.emplace(prune_path(*key), bucket);
+  Outcomes outcomes;
+  while (outcomes.size() < deletions.size()) {
+    const std::size_t first = outcomes.size();
+    const Result<Bucket>& view = views[first];
+    if (!view || !key) {
+      outcomes.push_back(view.transform([](const Bucket&) { return Deleted{Absence::durable}; }));
+      continue;
+    }
+    // A condition on the version ID can give the deletions different identities.
+    const Call& caller = view->files().call();
+    const auto has_same_identity = [&](const Result<Bucket>& other) {
+      return other && other->files().call().uid == caller.uid &&
+             other->files().call().gid == caller.gid;
+    };
+    std::size_t end = first + 1;
+    while (end < views.size() && has_same_identity(views[end])) ++end;
+    const std::string missing = missing_permission(*view, intent_of(deletions[first], text));
+    for (Result<Deleted>& one :
+         remove_versions(*view, *key, deletions.subspan(first, end - first))) {
+      if (one) emptied.emplace(prune_path(*key), *view);
+      outcomes.push_back(std::move(one).transform_error(
+          [&](const Error& error) { return with_missing_permission(error, missing); }));
+    }
+  }
   return outcomes;
 }
 
@@ -40,6 +76,11 @@ Result<std::vector<const XmlElement*>> objects_to_delete(const XmlElement& root)
     if (element.name != "Object") continue;
     if (element.child("Key") == nullptr)
       return refuse(codes::malformed_xml, "Each Object needs a Key.");
+    // An element of a later version of S3 may be a condition.
+    constexpr std::string_view known[] = {"Key", "VersionId", "ETag", "Size", "LastModifiedTime"};
+    for (const XmlElement& child : element.children)
+      if (!std::ranges::contains(known, child.name))
+        return unsupported("the element " + child.name.substr(0, 100) + " in DeleteObjects");
     objects.push_back(&element);
   }
   if (objects.empty() || objects.size() > 1000)
@@ -99,9 +140,8 @@ Result<Void> delete_listed(const Exchange& exchange, const Bucket& bucket,
   PathSet emptied;
   Result<Void> done = for_each_in_parallel(groups.size(), [&](std::size_t index) {
     DeletionGroup& group = groups[index];
-    const Result<Outcomes> own = delete_key(exchange, bucket, group.key, group.deletions, emptied);
-    for (std::size_t i = 0; i < group.positions.size(); ++i)
-      outcomes[group.positions[i]] = own ? (*own)[i] : std::unexpected(own.error());
+    const Outcomes own = delete_key(exchange, bucket, group.key, group.deletions, emptied);
+    for (std::size_t i = 0; i < group.positions.size(); ++i) outcomes[group.positions[i]] = own[i];
     return Void{};
   });
   for (const auto& [path, view] : emptied) view.prune(path);
@@ -135,7 +175,7 @@ Result<Void> delete_object(Exchange& exchange) {
       DeleteCondition::parse(headers.find("if-match"), headers.find("x-amz-if-match-size"),
                              headers.find("x-amz-if-match-last-modified-time")));
   PathSet emptied;
-  TRY(Outcomes outcomes, delete_key(exchange, bucket, exchange.request.key, deletions, emptied));
+  Outcomes outcomes = delete_key(exchange, bucket, exchange.request.key, deletions, emptied);
   TRY(const Deleted deleted, std::move(outcomes.front()));
   for (const auto& [path, view] : emptied) view.prune(path);
   if (deleted.absence == Absence::needs_sync) TRY_VOID(sync_removals(bucket));

@@ -7,29 +7,28 @@
 #include "xlators/protocol/s3/operations/operations.h"
 #include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/operations/unsupported.h"
+#include "xlators/protocol/s3/policy/actions.h"
 
 namespace ashlar::s3 {
 namespace {
 
 enum class Target : std::uint8_t { service, bucket, object };
 
-enum RouteFlags : std::uint16_t {
-  /// An unsigned request may use it on a public bucket.
-  is_public = 1,
+enum RouteFlags : std::uint8_t {
   /// The headers carry no signature.
-  is_unsigned = 2,
+  is_unsigned = 1,
   /// The body is read into Exchange::document first.
-  has_document = 4,
+  has_document = 2,
   /// An x-amz-checksum header describes the object, not the body.
-  has_object_checksum = 8,
-  takes_part_number = 16,
-  has_copy_source = 32,
+  has_object_checksum = 4,
+  takes_part_number = 8,
+  has_copy_source = 16,
   /// It writes to a temporary file.
-  is_upload = 64,
+  is_upload = 32,
   /// It takes a versionId, with which its action has "ObjectVersion" in place of "Object".
-  has_version_action = 128,
+  has_version_action = 64,
   /// It takes a versionId, which does not change its action.
-  takes_version = 256,
+  takes_version = 128,
 };
 
 struct Route {
@@ -47,15 +46,15 @@ Result<Void> refuse_other_service(Exchange&) { return unsupported("IAM and STS")
 // clang-format off
 constexpr Route routes[] = {
     {"GetObject", "GET", Target::object, "", get_object,
-     is_public | takes_part_number | has_version_action},
+     takes_part_number | has_version_action},
     {"HeadObject", "HEAD", Target::object, "", get_object,
-     is_public | takes_part_number | has_version_action, "GetObject"},
+     takes_part_number | has_version_action, "GetObject"},
     {"PutObject", "PUT", Target::object, "", put_object, is_upload},
     {"CopyObject", "PUT", Target::object, "", copy_object,
      has_copy_source | has_document | is_upload, "PutObject"},
     {"DeleteObject", "DELETE", Target::object, "", delete_object, has_version_action},
     {"GetObjectAttributes", "GET", Target::object, "attributes", get_object_attributes,
-     is_public | has_version_action, "GetObject"},
+     has_version_action, "GetObject"},
     {"GetObjectAcl", "GET", Target::object, "acl", get_acl, has_version_action},
     {"PutObjectAcl", "PUT", Target::object, "acl", put_acl, has_document | has_version_action},
     {"GetObjectTagging", "GET", Target::object, "tagging", get_tagging, has_version_action},
@@ -80,13 +79,13 @@ constexpr Route routes[] = {
     {"AbortMultipartUpload", "DELETE", Target::object, "uploadId", abort_multipart_upload},
     {"ListParts", "GET", Target::object, "uploadId", list_parts, 0, "ListMultipartUploadParts"},
 
-    {"ListObjects", "GET", Target::bucket, "", list_objects, is_public, "ListBucket"},
-    {"ListObjectsV2", "GET", Target::bucket, "list-type", list_objects_v2, is_public, "ListBucket"},
-    {"ListObjectVersions", "GET", Target::bucket, "versions", list_object_versions, is_public,
+    {"ListObjects", "GET", Target::bucket, "", list_objects, 0, "ListBucket"},
+    {"ListObjectsV2", "GET", Target::bucket, "list-type", list_objects_v2, 0, "ListBucket"},
+    {"ListObjectVersions", "GET", Target::bucket, "versions", list_object_versions, 0,
      "ListBucketVersions"},
     {"ListMultipartUploads", "GET", Target::bucket, "uploads", list_multipart_uploads, 0,
      "ListBucketMultipartUploads"},
-    {"HeadBucket", "HEAD", Target::bucket, "", head_bucket, is_public, "ListBucket"},
+    {"HeadBucket", "HEAD", Target::bucket, "", head_bucket},
     {"CreateBucket", "PUT", Target::bucket, "", create_bucket, has_document},
     {"DeleteBucket", "DELETE", Target::bucket, "", delete_bucket},
     {"PostObject", "POST", Target::bucket, "", post_object, is_unsigned | is_upload, "PutObject"},
@@ -104,7 +103,7 @@ constexpr Route routes[] = {
      has_document, "PutLifecycleConfiguration"},
     {"DeleteBucketLifecycle", "DELETE", Target::bucket, "lifecycle", delete_bucket_lifecycle, 0,
      "PutLifecycleConfiguration"},
-    {"GetBucketLocation", "GET", Target::bucket, "location", get_bucket_location, is_public},
+    {"GetBucketLocation", "GET", Target::bucket, "location", get_bucket_location},
     {"GetBucketPolicy", "GET", Target::bucket, "policy", get_bucket_policy},
     {"PutBucketPolicy", "PUT", Target::bucket, "policy", put_bucket_policy, has_document},
     {"DeleteBucketPolicy", "DELETE", Target::bucket, "policy", delete_bucket_policy},
@@ -168,11 +167,10 @@ Result<Void> check_worm(const Exchange& exchange, const Route& route) {
 
 std::string action_of(const Route& route, const Request& request) {
   if (route.subresource == absent_configuration) return configuration_action(request);
-  std::string action(route.action.empty() ? route.name : route.action);
-  constexpr std::string_view object = "Object";
-  if ((route.flags & has_version_action) != 0 && request.query.has("versionId"))
-    action.insert(action.find(object) + object.size(), "Version");
-  return action;
+  const std::string_view action = route.action.empty() ? route.name : route.action;
+  const bool names_version =
+      (route.flags & has_version_action) != 0 && request.query.has("versionId");
+  return names_version ? with_version(action) : std::string(action);
 }
 
 Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
@@ -188,9 +186,11 @@ Result<Void> check_permitted(const Exchange& exchange, const Route& route) {
   return check_worm(exchange, route);
 }
 
-Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
+Result<Void> run_request(Exchange& exchange) {
+  std::string_view& operation = exchange.operation;
   TRY(exchange.request, Request::from(exchange.head, exchange.settings->domain));
   Request& request = exchange.request;
+  TRY_VOID(check_not_administration(exchange));
   Result<const Route*> route = find_route(request);
   if (route) operation = (*route)->name;
   if (request.method != "OPTIONS") add_cors_headers(exchange);
@@ -208,10 +208,10 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
   operation = (*route)->name;
   const int flags = (*route)->flags;
   exchange.action = action_of(**route, request);
-  exchange.is_public_operation = (flags & is_public) != 0;
   TRY_VOID(check_permitted(exchange, **route));
   TRY_VOID(exchange.admit(exchange.caller()));
   TRY_VOID(check_headers_supported(exchange, request.headers, request.key, operation));
+  TRY_VOID(check_no_ignored_protection(request.query, request.headers));
   if (request.method != "GET" && request.method != "HEAD") TRY_VOID(exchange.shared.clock.check());
   if ((flags & has_document) != 0)
     TRY_VOID(exchange.read_document((flags & has_object_checksum) == 0));
@@ -221,8 +221,9 @@ Result<Void> run_request(Exchange& exchange, std::string_view& operation) {
 }  // namespace
 
 std::string_view dispatch(Exchange& exchange) {
-  std::string_view operation = unknown_operation;
-  const Result<Void> outcome = run_request(exchange, operation);
+  exchange.operation = unknown_operation;
+  const Result<Void> outcome = run_request(exchange);
+  const std::string_view operation = exchange.operation;
   if (outcome) return operation;
   // The query is never logged, because that of a presigned URL grants access.
   const Code code = code_of(outcome.error());
@@ -230,7 +231,8 @@ std::string_view dispatch(Exchange& exchange) {
     exchange.shared.log.warning("request {}, {} of {}: {}", exchange.response.request_id(),
                                 operation, name_text::for_terminal(exchange.request.path),
                                 name_text::for_terminal(describe(outcome.error())));
-  exchange.response.send_error(outcome.error(), exchange.request.raw_path);
+  exchange.response.send_error(with_missing_permission(outcome.error(), exchange.unallowed),
+                               exchange.request.raw_path);
   return operation;
 }
 

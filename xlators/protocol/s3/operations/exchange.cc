@@ -47,7 +47,10 @@ Result<Bucket> Exchange::find_bucket(std::initializer_list<KeyName> xattrs) cons
 
 Result<Bucket> Exchange::bucket(std::initializer_list<KeyName> xattrs) const {
   TRY(const Bucket found, find_bucket(xattrs));
-  return authorize(*this, found, action, request.key);
+  const Intent intent{action, request.key, version_id()};
+  TRY(Bucket view, authorize(*this, found, intent));
+  unallowed = missing_permission(view, intent);
+  return view;
 }
 
 Result<Bucket> Exchange::readable_bucket(std::initializer_list<KeyName> xattrs) const {

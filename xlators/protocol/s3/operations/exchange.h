@@ -9,6 +9,7 @@
 #include "xlators/protocol/s3/http/response.h"
 #include "xlators/protocol/s3/listing/continuation.h"
 #include "xlators/protocol/s3/listing/directory_reader.h"
+#include "xlators/protocol/s3/model/conditions.h"
 #include "xlators/protocol/s3/model/content_types.h"
 #include "xlators/protocol/s3/store/clocks.h"
 #include "xlators/protocol/s3/store/part_writer.h"
@@ -67,10 +68,13 @@ struct Exchange {
   const std::function<Result<Void>(const std::string& caller)> admit;
   Request request = {};
   Authentication authentication = {};
-  /// The name under which a policy allows or denies the operation; one of known_actions().
+  std::string_view operation = {};  ///< Its name in the API.
+  /// The name under which a policy allows or denies the operation (policy/actions.h).
   std::string action = {};
-  /// An unsigned request may use the operation on the buckets in s3.public-buckets.
-  bool is_public_operation = false;
+  /// For the conditions of a policy: the fields of a form, and the tags that a copy takes over.
+  std::optional<Fields> form = {}, copied_tags = {};
+  /// What a policy would have to allow if the modes refuse the request; see missing_permission().
+  mutable std::string unallowed = {};
   /// For an operation with an XML body: the body, which has been verified.
   std::string document = {};
   MemoryBudget::Reservation document_memory = {};

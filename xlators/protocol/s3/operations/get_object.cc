@@ -5,6 +5,7 @@
 #include "xlators/protocol/s3/model/conditions.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 #include "xlators/protocol/s3/versions/lookup.h"
@@ -69,7 +70,10 @@ void add_object_headers(Exchange& exchange, const Bucket& bucket, const Object& 
   if (!headers.has("Content-Type"))
     headers.add("Content-Type", exchange.shared.content_types.of(exchange.request.key));
   const Fields tags = tags_from_xattr(object.node.xattrs.get_bytes(xattrs::tags));
-  if (!tags.empty()) headers.add_number("x-amz-tagging-count", tags.size());
+  const Intent read_tags{exchange.version_id() ? "GetObjectVersionTagging" : "GetObjectTagging",
+                         exchange.request.key, exchange.version_id()};
+  if (!tags.empty() && check_further_action(exchange, bucket, read_tags))
+    headers.add_number("x-amz-tagging-count", tags.size());
   const Iatt& stat = object.node.stat;
   if (object.is_current)
     add_expiration_header(exchange, bucket, stat.size, tags, std::max(stat.mtime, stat.ctime));

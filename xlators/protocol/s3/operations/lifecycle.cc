@@ -3,6 +3,7 @@
 
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/store/upload.h"
 #include "xlators/protocol/s3/text/dates.h"
 #include "xlators/protocol/s3/text/encoding.h"
 
@@ -34,6 +35,11 @@ Result<Void> put_bucket_lifecycle(Exchange& exchange) {
     return refuse(codes::invalid_argument, fmt::format("{} must be {} or varies_by_storage_class.",
                                                        transition_minimum_header, usual_minimum));
   TRY(const Lifecycle lifecycle, Lifecycle::parse(exchange.document));
+  if (bucket.settings().has_object_lock &&
+      std::ranges::any_of(lifecycle.rules, &LifecycleRule::expires_all_versions))
+    return refuse(codes::invalid_request,
+                  "A bucket with object lock cannot have ExpiredObjectAllVersions. Add a "
+                  "NoncurrentVersionExpiration instead.");
   TRY_VOID(change_settings(bucket, [&](BucketSettings& settings) {
     if (!settings.lifecycle || settings.lifecycle->rules.empty())
       settings.lifecycle_since_s = exchange.now_s();
@@ -70,11 +76,12 @@ void add_expiration_header(const Exchange& exchange, const Bucket& bucket, std::
 }
 
 void add_abort_headers(const Exchange& exchange, const Bucket& bucket,
-                       const UploadDescription& upload) {
+                       const UploadDescription& upload, std::int64_t used_s) {
   const std::optional<Lifecycle>& rules = bucket.settings().lifecycle;
   const auto expiry = rules ? rules->of_upload(upload.key, upload.initiated_s, {}) : std::nullopt;
   if (!expiry) return;
-  exchange.response.headers.add("x-amz-abort-date", http_date(expiry->due_s));
+  exchange.response.headers.add("x-amz-abort-date",
+                                http_date(std::min(expiry->due_s, used_s + upload_idle_max_s)));
   exchange.response.headers.add("x-amz-abort-rule-id", expiry->rule_id);
 }
 

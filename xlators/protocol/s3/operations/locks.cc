@@ -79,7 +79,8 @@ Result<Void> put_retention(Exchange& exchange) {
   TRY(const Bucket bucket, bucket_for_locking(exchange));
   TRY(const std::optional<Retention> retention,
       Retention::from_xml(exchange.document, bucket.files().lane().wall_time()));
-  const bool bypasses = bypasses_governance(exchange, bucket, exchange.request.key);
+  const bool bypasses =
+      bypasses_governance(exchange, bucket, exchange.request.key, exchange.version_id());
   return change_lock(exchange, bucket, [&](LockedKey& locked, const Object& object) {
     return locked.set_retention(object, retention, bypasses);
   });
@@ -102,7 +103,9 @@ Result<Void> put_legal_hold(Exchange& exchange) {
 void add_lock_headers(const Exchange& exchange, const Bucket& bucket, const Object& object) {
   const ObjectLock lock = bucket.lock_of(object);
   const auto is_permitted = [&](std::string_view action) {
-    return check_further_action(exchange, bucket, action, exchange.request.key).has_value();
+    return check_further_action(exchange, bucket,
+                                {action, exchange.request.key, exchange.version_id()})
+        .has_value();
   };
   if (lock.retention && is_permitted("GetObjectRetention"))
     lock.retention->add_to(exchange.response.headers);

@@ -2,6 +2,7 @@
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/model/tags.h"
 #include "xlators/protocol/s3/operations/operations.h"
+#include "xlators/protocol/s3/operations/permissions.h"
 #include "xlators/protocol/s3/operations/upload_steps.h"
 #include "xlators/protocol/s3/store/completion.h"
 #include "xlators/protocol/s3/store/new_object.h"
@@ -118,7 +119,7 @@ Result<Void> create_multipart_upload(Exchange& exchange) {
     exchange.response.headers.add("x-amz-checksum-algorithm", upload.checksum_kind->name);
     exchange.response.headers.add("x-amz-checksum-type", checksum_type_of(upload));
   }
-  add_abort_headers(exchange, bucket, upload);
+  add_abort_headers(exchange, bucket, upload, upload.initiated_s);
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.text("Bucket", bucket.name());
   xml.text("Key", key.text());
@@ -147,6 +148,7 @@ Result<Void> upload_part(Exchange& exchange) {
 Result<Void> complete_multipart_upload(Exchange& exchange) {
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const Completion completion, read_completion(exchange));
+  TRY_VOID(check_may_compare(exchange, bucket, completion.key, completion.condition));
   // The copy of the parts can use the memory that the document has reserved.
   std::string().swap(exchange.document);
   exchange.document_memory = {};
@@ -191,8 +193,11 @@ Result<Void> list_parts(Exchange& exchange) {
   TRY_VOID(Upload::with(bucket, request.query.get("uploadId"), request.key,
                         [&](const Upload& upload) -> Result<Void> {
                           describe_upload(exchange, xml, upload.description());
-                          add_abort_headers(exchange, bucket, upload.description());
                           TRY(parts, upload.read_parts());
+                          std::int64_t used_s = upload.description().initiated_s;
+                          for (const auto& [number, part] : parts)
+                            used_s = std::max(used_s, part.stored_s);
+                          add_abort_headers(exchange, bucket, upload.description(), used_s);
                           return Void{};
                         }));
   std::uint64_t count = 0, last = 0;

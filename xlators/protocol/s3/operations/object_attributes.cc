@@ -63,8 +63,9 @@ Result<Void> write_object_parts(XmlWriter& xml, const Fields& headers,
 Result<Void> get_object_attributes(Exchange& exchange) {
   const Fields& headers = exchange.request.headers;
   TRY(const Bucket bucket, exchange.bucket());
-  TRY_VOID(
-      check_further_action(exchange, bucket, exchange.action + "Attributes", exchange.request.key));
+  TRY_VOID(check_further_action(
+      exchange, bucket,
+      {exchange.action + "Attributes", exchange.request.key, exchange.version_id()}));
   TRY(const std::vector<std::string_view> names, wanted_attributes(headers));
   const auto is_wanted = [&](std::string_view name) { return std::ranges::count(names, name) > 0; };
   TRY(const OpenObject object,

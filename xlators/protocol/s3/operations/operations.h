@@ -48,8 +48,9 @@ Result<Void> delete_bucket_lifecycle(Exchange& exchange);
 /// an upload. They do not suspend.
 void add_expiration_header(const Exchange& exchange, const Bucket& bucket, std::uint64_t size,
                            const Fields& tags, FileTime changed);
+/// used_s  when the upload got its last part
 void add_abort_headers(const Exchange& exchange, const Bucket& bucket,
-                       const UploadDescription& upload);
+                       const UploadDescription& upload, std::int64_t used_s);
 
 // tagging.cc, for buckets and objects
 Result<Void> get_tagging(Exchange& exchange);

@@ -42,10 +42,12 @@ Result<FormPolicy> admit_form(Exchange& exchange, Form& form) {
     TRY_VOID(policy.permits(fields, exchange.now_s()));
     if (exchange.authentication.key->is_read_only)
       return refuse(codes::access_denied, "The access key is read-only.");
-  } else {
-    TRY_VOID(check_unsigned(exchange));
   }
   if (fields.has("acl")) fields.combine("x-amz-acl", std::string(fields.get("acl")));
+  exchange.form = fields;
+  if (exchange.authentication.key == nullptr) TRY_VOID(check_unsigned(exchange));
+  TRY_VOID(check_no_ignored_protection(exchange.request.headers, fields));
+  TRY_VOID(check_no_ignored_protection(exchange.request.query, fields));
   TRY_VOID(check_headers_supported(exchange, fields, key, "PostObject"));
   TRY_VOID(check_headers_supported(exchange, exchange.request.headers, key, "PostObject"));
   return policy;
@@ -114,6 +116,7 @@ Result<Void> post_object(Exchange& exchange) {
   TRY(Form form, reader.read_fields());
   TRY(const FormPolicy policy, admit_form(exchange, form));
   TRY_VOID(exchange.admit(exchange.caller()));
+  TRY_VOID(exchange.shared.clock.check());
   const Fields& fields = form.fields;
   TRY(const Bucket bucket, exchange.bucket());
   TRY(const Key key, Key::parse(fields.get("key")));

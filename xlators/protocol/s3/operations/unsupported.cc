@@ -34,6 +34,7 @@ constexpr Subresource subresources[] = {
     {"append", "appends"},
     {"attributes"},
     {"cors"},
+    {"default-storage-class", "storage classes"},
     {"delete"},
     {"encryption", "server-side encryption", "ServerSideEncryptionConfigurationNotFoundError",
      "EncryptionConfiguration"},
@@ -91,6 +92,7 @@ constexpr FeatureHeader feature_headers[] = {
     {"x-amz-if-match-initiated-time", "conditions on the age of an upload"},
     {"x-amz-if-match-", "this condition except in DeleteObject", "", "DeleteObject"},
     {"x-amz-mfa", "multi-factor authentication"},
+    {"x-amz-object-lock-event-hold", "event holds"},
     {"x-amz-object-ownership", "ownership controls", "objectwriter"},
     {"x-amz-rename-source", "RenameObject"},
     {"x-amz-security-token", "the temporary credentials of STS"},
@@ -153,6 +155,23 @@ Result<Void> check_encryption(Exchange& exchange, const Field& header) {
   return Void{};
 }
 
+/// A new operation of S3 has a new parameter without a value. These may merely be empty.
+bool may_be_empty(const std::string& name) {
+  constexpr std::string_view names[] = {
+      "versionid", "partnumber", "cache-control", "expires", "signature", "awsaccesskeyid", ""};
+  return std::ranges::contains(names, name) || name.starts_with("x-") ||
+         name.starts_with("content-");
+}
+
+bool is_unknown_lock_header(std::string_view name) {
+  constexpr std::string_view known[] = {
+      "x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date",
+      "x-amz-object-lock-legal-hold", "x-amz-bucket-object-lock-enabled",
+      "x-amz-bucket-object-lock-token"};
+  return (name.starts_with("x-amz-object-lock") || name.starts_with("x-amz-bucket-object-lock")) &&
+         !std::ranges::contains(known, name);
+}
+
 const Subresource& absent_configuration_in(const Fields& query) {
   const auto* const row = std::ranges::find_if(subresources, [&](const Subresource& one) {
     return !one.absence_code.empty() && query.has(one.name);
@@ -166,11 +185,16 @@ const Subresource& absent_configuration_in(const Fields& query) {
 Result<std::string_view> subresource_of(const Request& request) {
   const bool may_ask_for_absence =
       request.key.empty() && (request.method == "GET" || request.method == "DELETE");
+  const bool is_change = request.method == "PUT" || request.method == "DELETE";
   std::string_view chosen;
   bool is_ambiguous = false;
   for (const Field& parameter : request.query) {
     const auto* const row = std::ranges::find(subresources, parameter.name, &Subresource::name);
-    if (row == std::end(subresources)) continue;
+    if (row == std::end(subresources)) {
+      if (is_change && parameter.value.empty() && !may_be_empty(lowercase(parameter.name)))
+        return unsupported(fmt::format("the operation ?{}", parameter.name.substr(0, 100)));
+      continue;
+    }
     const bool is_absent = may_ask_for_absence && !row->absence_code.empty();
     if (!row->missing_feature.empty() && !is_absent)
       return unsupported(fmt::format("{} (?{})", row->missing_feature, row->name));
@@ -209,8 +233,37 @@ Result<Void> check_headers_supported(Exchange& exchange, const Fields& headers,
       if (header.name.starts_with(row.prefix) && row.supported_by != operation &&
           std::ranges::count(list_items(row.harmless_values), lowercase(header.value)) == 0)
         return unsupported(fmt::format("{} ({})", row.missing_feature, header.name));
+    if (is_unknown_lock_header(header.name))
+      return unsupported(fmt::format("this kind of object lock ({})", header.name));
   }
   return Void{};
+}
+
+Result<Void> check_no_ignored_protection(const Fields& ignored, const Fields& used) {
+  for (const Field& field : ignored) {
+    const std::string name = lowercase(field.name);
+    const bool protects = name.starts_with("x-amz-object-lock") ||
+                          name.starts_with("x-amz-bucket-object-lock") ||
+                          name.starts_with("x-amz-server-side-encryption");
+    if (protects && !field.value.empty() && used.find(name) != field.value)
+      return unsupported(fmt::format(
+          "{} in this place. Send it as a header, as a field of a form, or in a presigned URL",
+          name.substr(0, 100)));
+  }
+  return Void{};
+}
+
+// A bucket may be called "minio", and have keys below "admin/".
+Result<Void> check_not_administration(const Exchange& exchange) {
+  const Request& request = exchange.request;
+  if (request.bucket != "minio" || !request.key.starts_with("admin/")) return Void{};
+  if (!request.headers.get("user-agent").contains("madmin")) {
+    const Result<Bucket> bucket = Bucket::find(exchange.files().housekeeping(), request.bucket);
+    if (bucket || code_of(bucket.error()) != codes::no_such_bucket) return Void{};
+  }
+  return unsupported(
+      "MinIO's administration API. Manage keys with 'gluster volume s3' on a server, and give them "
+      "rights with bucket policies");
 }
 
 }  // namespace ashlar::s3

@@ -23,5 +23,12 @@ std::string configuration_action(const Request& request);
 /// errors  NotImplemented · InvalidArgument: S3 has no such canned ACL
 Result<Void> check_headers_supported(Exchange& exchange, const Fields& headers,
                                      std::string_view key, std::string_view operation);
+/// Refuses a lock or an encryption that a request asks for in a place that its operation does not
+/// read, such as the query of a request that is not presigned.
+/// used    the headers or the fields of a form that the operation does read
+/// errors  NotImplemented
+Result<Void> check_no_ignored_protection(const Fields& ignored, const Fields& used);
+/// Refuses the requests of `mc admin`. May suspend. errors  NotImplemented
+Result<Void> check_not_administration(const Exchange& exchange);
 
 }  // namespace ashlar::s3

@@ -9,8 +9,9 @@ namespace ashlar::s3 {
 
 Result<Void> admit_upload(const Exchange& exchange, const Bucket& bucket, const Key& key,
                           const Fields& headers, NewObject& object) {
+  TRY_VOID(check_may_compare(exchange, bucket, key.text(), object.condition));
   if (!object.tags.empty())
-    TRY_VOID(check_further_action(exchange, bucket, "PutObjectTagging", key.text()));
+    TRY_VOID(check_further_action(exchange, bucket, {"PutObjectTagging", key.text()}));
   TRY(const ObjectLock lock, ObjectLock::from_headers(headers, bucket.files().lane().wall_time()));
   if (lock.retention || lock.is_held.value_or(false)) {
     TRY_VOID(check_has_object_lock(bucket));
@@ -18,9 +19,9 @@ Result<Void> admit_upload(const Exchange& exchange, const Bucket& bucket, const 
   }
   if (!bucket.settings().has_object_lock) return Void{};
   if (lock.retention)
-    TRY_VOID(check_further_action(exchange, bucket, "PutObjectRetention", key.text()));
+    TRY_VOID(check_further_action(exchange, bucket, {"PutObjectRetention", key.text()}));
   if (lock.is_held)
-    TRY_VOID(check_further_action(exchange, bucket, "PutObjectLegalHold", key.text()));
+    TRY_VOID(check_further_action(exchange, bucket, {"PutObjectLegalHold", key.text()}));
   object.lock = lock;
   return Void{};
 }

@@ -4,68 +4,17 @@
 
 #include <algorithm>
 
-#include "protocol/json/bytes.h"
 #include "protocol/s3/access_key.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/policy/actions.h"
 #include "xlators/protocol/s3/policy/bucket_policy.h"
 #include "xlators/protocol/s3/text/encoding.h"
+#include "xlators/protocol/s3/text/json_reader.h"
 
 namespace ashlar::s3 {
 namespace {
 
 using JsonValue = nlohmann::json;
-using PolicyTest = BucketPolicy::Test;
-
-struct ConditionKind {
-  std::string_view operation, key;  ///< The key is in lowercase.
-  PolicyTest::Kind kind;
-  bool is_negated = false;
-};
-
-constexpr ConditionKind condition_kinds[] = {
-    {"Bool", "aws:securetransport", PolicyTest::Kind::secure_transport},
-    {"IpAddress", "aws:sourceip", PolicyTest::Kind::source_ip},
-    {"NotIpAddress", "aws:sourceip", PolicyTest::Kind::source_ip, true},
-    {"StringEquals", "s3:prefix", PolicyTest::Kind::prefix_equals},
-    {"StringNotEquals", "s3:prefix", PolicyTest::Kind::prefix_equals, true},
-    {"StringLike", "s3:prefix", PolicyTest::Kind::prefix_like},
-    {"StringNotLike", "s3:prefix", PolicyTest::Kind::prefix_like, true},
-};
-
-/// quoted  the part of the policy that is wrong
-std::unexpected<Error> bad_policy(std::string_view quoted, std::string_view problem) {
-  return refuse(codes::malformed_policy,
-                fmt::format("'{}' in the policy {}.", quoted.substr(0, 200), problem));
-}
-
-/// Each member of an object has one colon outside the strings.
-std::size_t members_in_text(std::string_view text) {
-  std::size_t count = 0;
-  bool is_in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\')
-      ++i;
-    else if (text[i] == '"')
-      is_in_string = !is_in_string;
-    else if (text[i] == ':' && !is_in_string)
-      ++count;
-  }
-  return count;
-}
-
-/// The JSON library keeps only the last of two members with one name.
-std::size_t members_in_document(const JsonValue& document) {
-  std::size_t count = 0;
-  for (std::vector<const JsonValue*> open{&document}; !open.empty();) {
-    const JsonValue& value = *open.back();
-    open.pop_back();
-    if (value.is_object()) count += value.size();
-    if (value.is_structured())
-      for (const JsonValue& child : value) open.push_back(&child);
-  }
-  return count;
-}
 
 Result<const JsonValue::object_t*> members_of(std::string_view name, const JsonValue& value) {
   if (!value.is_object() || value.empty())
@@ -87,14 +36,12 @@ Result<std::vector<std::string>> texts_of(std::string_view name, const JsonValue
   TRY(const std::vector<const JsonValue*> items, items_of(name, value));
   std::vector<std::string> texts;
   for (const JsonValue* item : items) {
-    if (item->is_boolean())
-      texts.emplace_back(*item->get_ptr<const bool*>() ? "true" : "false");
+    if (item->is_boolean() || item->is_number())
+      texts.push_back(item->dump());
     else if (item->is_string())
       texts.push_back(*item->get_ptr<const std::string*>());
     else
       return bad_policy(name, "must be a string or a list of strings");
-    if (texts.back().contains("${"))
-      return bad_policy(texts.back(), "has a variable, which this gateway does not support");
   }
   return texts;
 }
@@ -110,11 +57,12 @@ Result<std::string> key_name_in(std::string_view principal) {
   return bad_policy(principal, "must be * or have the form arn:aws:iam:::user/KEY-NAME");
 }
 
-Result<Void> read_principals(const JsonValue& value, BucketPolicy::Statement& statement) {
+Result<Void> read_principals(std::string_view element, const JsonValue& value,
+                             BucketPolicy::Statement& statement) {
   statement.is_for_everybody = value == "*";
   if (statement.is_for_everybody) return Void{};
   if (!value.is_object() || value.size() != 1 || !value.contains("AWS"))
-    return bad_policy("Principal", "must be * or an object with the one member AWS");
+    return bad_policy(element, "must be * or an object with the one member AWS");
   TRY(const std::vector<std::string> principals, texts_of("AWS", value.front()));
   for (const std::string& principal : principals) {
     if (principal == "*") {
@@ -127,91 +75,103 @@ Result<Void> read_principals(const JsonValue& value, BucketPolicy::Statement& st
   return Void{};
 }
 
-Result<std::vector<std::string>> read_actions(const JsonValue& value) {
-  TRY(std::vector<std::string> patterns, texts_of("Action", value));
-  for (std::string& pattern : patterns) {
-    std::string lower = lowercase(pattern);
-    const auto is_matched = [&](std::string_view action) {
-      return matches_pattern(lower, "s3:" + lowercase(action));
-    };
-    if (std::ranges::none_of(known_actions(), is_matched))
-      return bad_policy(pattern, "matches no action of S3");
-    pattern = std::move(lower);
+/// Returns each action, after the text that a pattern in lowercase must match.
+std::vector<std::pair<std::string, std::string_view>> spelled_actions() {
+  std::vector<std::pair<std::string, std::string_view>> all;
+  for (const std::span<const std::string_view> list : {bucket_actions(), object_actions()})
+    for (const std::string_view action : list) all.emplace_back("s3:" + lowercase(action), action);
+  return all;
+}
+
+/// The statement has its conditions already.
+Result<Void> read_actions(std::string_view name, const JsonValue& value,
+                          BucketPolicy::Statement& statement) {
+  TRY(const std::vector<std::string> texts, texts_of(name, value));
+  const auto all = spelled_actions();
+  std::set<std::string_view, std::less<>> named;
+  for (const std::string& text : texts) {
+    BucketPolicy::ActionPattern pattern{.text = text};
+    const std::string lower = lowercase(text);
+    for (const auto& [spelling, action] : all)
+      if (matches_pattern(lower, spelling)) pattern.matches.push_back(action);
+    if (pattern.matches.empty()) return bad_policy(text, "matches no action of S3");
+    named.insert(pattern.matches.begin(), pattern.matches.end());
+    statement.action_patterns.push_back(std::move(pattern));
   }
-  return patterns;
-}
-
-Result<std::vector<std::string>> read_resources(const JsonValue& value,
-                                                std::optional<std::string_view> bucket) {
-  TRY(std::vector<std::string> patterns, texts_of("Resource", value));
-  if (!bucket) return patterns;
-  const std::string own = fmt::format("{}{}", resource_prefix, *bucket), objects = own + '/';
-  for (const std::string& pattern : patterns)
-    if (!matches_pattern(pattern, own) && !matches_below(pattern, objects))
-      return bad_policy(pattern, fmt::format("matches neither {} nor its objects", own));
-  return patterns;
-}
-
-Result<PolicyTest> read_test(std::string_view operation, std::string_view key,
-                             const JsonValue& value) {
-  const auto* const row = std::ranges::find_if(condition_kinds, [&](const ConditionKind& one) {
-    return one.operation == operation && one.key == lowercase(key);
+  // At MinIO, a request for a version has the plain action, and only s3:versionid tells them apart.
+  const bool tests_version = std::ranges::any_of(statement.conditions, [](const auto& condition) {
+    return condition.key().scope == KeyScope::version;
   });
-  if (row == std::end(condition_kinds))
-    return bad_policy(fmt::format("{} {}", operation, key),
-                      "is not supported. The conditions are Bool on aws:SecureTransport, "
-                      "[Not]IpAddress on aws:SourceIp, and String[Not]Equals and String[Not]Like "
-                      "on s3:prefix");
-  PolicyTest test{.kind = row->kind, .is_negated = row->is_negated};
-  TRY(test.values, texts_of(key, value));
-  for (std::string& text : test.values) {
-    if (test.kind == PolicyTest::Kind::secure_transport) {
-      text = lowercase(text);
-      if (text != "true" && text != "false") return bad_policy(text, "must be true or false");
-    } else if (test.kind == PolicyTest::Kind::source_ip) {
-      const std::optional<AddressRange> range = AddressRange::parse(text);
-      if (!range) return bad_policy(text, "must be an IP address or a range such as 192.0.2.0/24");
-      test.ranges.push_back(*range);
-    }
+  for (const auto& [spelling, action] : all) {
+    const bool is_named =
+        named.contains(action) || (action == "HeadBucket" && named.contains("ListBucket")) ||
+        (tests_version && is_object_action(action) && named.contains(without_version(action)));
+    if (is_named != statement.excludes_actions) statement.actions.insert(action);
   }
-  return test;
+  return Void{};
 }
 
-Result<std::vector<PolicyTest>> read_tests(const JsonValue& value) {
+Result<std::vector<PolicyText>> read_resources(std::string_view name, const JsonValue& value) {
+  TRY(const std::vector<std::string> texts, texts_of(name, value));
+  std::vector<PolicyText> resources;
+  for (const std::string& text : texts) {
+    TRY(PolicyText resource, PolicyText::parse(text, true));
+    resources.push_back(std::move(resource));
+  }
+  return resources;
+}
+
+Result<std::vector<PolicyCondition>> read_conditions(const JsonValue& value) {
   if (!value.is_object()) return bad_policy("Condition", "must be an object");
-  std::vector<PolicyTest> tests;
+  std::vector<PolicyCondition> conditions;
   for (const auto& [operation, operands] : *value.get_ptr<const JsonValue::object_t*>()) {
     TRY(const JsonValue::object_t* keys, members_of(operation, operands));
     for (const auto& [key, values] : *keys) {
-      TRY(PolicyTest test, read_test(operation, key, values));
-      tests.push_back(std::move(test));
+      TRY(const std::vector<std::string> texts, texts_of(key, values));
+      TRY(PolicyCondition condition, PolicyCondition::parse(operation, key, texts));
+      conditions.push_back(std::move(condition));
     }
   }
-  return tests;
+  return conditions;
 }
 
-Result<BucketPolicy::Statement> read_statement(const JsonValue& value,
-                                               std::optional<std::string_view> bucket) {
+/// Returns the one of the members NAME and NotNAME that the statement has.
+Result<const JsonValue::object_t::value_type*> either_member(const JsonValue::object_t& members,
+                                                             const std::string& name) {
+  const auto plain = members.find(name), negated = members.find("Not" + name);
+  if (plain == members.end() && negated == members.end())
+    return bad_policy(name, "is missing from a statement");
+  if (plain != members.end() && negated != members.end())
+    return bad_policy(negated->first, fmt::format("cannot be in one statement with {}", name));
+  return plain != members.end() ? &*plain : &*negated;
+}
+
+Result<BucketPolicy::Statement> read_statement(const JsonValue& value) {
+  constexpr std::string_view lists[] = {"Principal", "NotPrincipal", "Action",
+                                        "NotAction", "Resource",     "NotResource"};
   TRY(const JsonValue::object_t* members, members_of("Statement", value));
-  BucketPolicy::Statement statement;
+  BucketPolicy::Statement statement{.excludes_principals = members->contains("NotPrincipal"),
+                                    .excludes_actions = members->contains("NotAction"),
+                                    .excludes_resources = members->contains("NotResource")};
   for (const auto& [name, member] : *members) {
     if (name == "Effect") {
       statement.allows = member == "Allow";
       if (!statement.allows && member != "Deny") return bad_policy(name, "must be Allow or Deny");
-    } else if (name == "Principal") {
-      TRY_VOID(read_principals(member, statement));
-    } else if (name == "Action") {
-      TRY(statement.actions, read_actions(member));
-    } else if (name == "Resource") {
-      TRY(statement.resources, read_resources(member, bucket));
     } else if (name == "Condition") {
-      TRY(statement.tests, read_tests(member));
-    } else if (name != "Sid" || !member.is_string()) {
+      TRY(statement.conditions, read_conditions(member));
+    } else if (!std::ranges::contains(lists, name) && (name != "Sid" || !member.is_string())) {
       return bad_policy(name, "is not supported in a statement");
     }
   }
-  for (const char* name : {"Effect", "Principal", "Action", "Resource"})
-    if (!members->contains(name)) return bad_policy(name, "is missing from a statement");
+  if (!members->contains("Effect")) return bad_policy("Effect", "is missing from a statement");
+  TRY(const auto* principals, either_member(*members, "Principal"));
+  TRY(const auto* actions, either_member(*members, "Action"));
+  TRY(const auto* resources, either_member(*members, "Resource"));
+  if (statement.excludes_principals && statement.allows)
+    return bad_policy("NotPrincipal", "needs the Effect Deny. An Allow would admit the public");
+  TRY_VOID(read_principals(principals->first, principals->second, statement));
+  TRY_VOID(read_actions(actions->first, actions->second, statement));
+  TRY(statement.resources, read_resources(resources->first, resources->second));
   return statement;
 }
 
@@ -221,19 +181,17 @@ Result<BucketPolicy> BucketPolicy::parse(std::string_view text,
                                          std::optional<std::string_view> bucket) {
   if (text.size() > bytes_max)
     return refuse(codes::malformed_policy, "A policy may have at most 20 KiB.");
-  const JsonValue document = json_bytes::parse(text);
-  // The JSON library takes a NUL for the end of the text.
-  if (!document.is_object() || text.contains('\0') || !document.contains("Statement"))
+  TRY(const JsonValue document, parse_json(text, codes::malformed_policy));
+  if (!document.is_object() || !document.contains("Statement"))
     return refuse(codes::malformed_policy, "A policy must be a JSON object with a Statement.");
-  if (members_in_text(text) != members_in_document(document))
-    return refuse(codes::malformed_policy, "An object in the policy has two members of one name.");
   BucketPolicy policy{.text = std::string(text)};
   for (const auto& [name, member] : *document.get_ptr<const JsonValue::object_t*>()) {
     if (name == "Statement") {
       TRY(const std::vector<const JsonValue*> items, items_of(name, member));
       for (const JsonValue* item : items) {
-        TRY(Statement statement, read_statement(*item, bucket));
-        policy.statements.push_back(std::move(statement));
+        Result<Statement> statement = read_statement(*item);
+        if (!statement) return in_statement(policy.statements.size(), statement.error());
+        policy.statements.push_back(*std::move(statement));
       }
     } else if (name == "Version") {
       if (member != "2012-10-17" && member != "2008-10-17")
@@ -242,6 +200,7 @@ Result<BucketPolicy> BucketPolicy::parse(std::string_view text,
       return bad_policy(name, "is not supported");
     }
   }
+  if (bucket) TRY_VOID(policy.check_statements(*bucket));
   return policy;
 }
 

@@ -3,6 +3,8 @@
 
 #include <fmt/core.h>
 
+#include <set>
+
 #include "core/text/name_text.h"
 #include "protocol/s3/bucket_name.h"
 #include "xlators/protocol/s3/errors.h"
@@ -28,6 +30,17 @@ Result<bool> is_empty_directory(const Files& files, const InodePtr& directory) {
 }
 
 }  // namespace
+
+Result<std::vector<std::string>> bucket_names(const Files& files) {
+  std::set<std::string> names;
+  TRY_VOID(files.housekeeping().read_directory(files.inodes().root(), {.is_plain = true},
+                                               [&](DirEntry& entry) {
+                                                 if (is_bucket_name(entry.name))
+                                                   names.insert(std::move(entry.name));
+                                                 return true;
+                                               }));
+  return std::vector(names.begin(), names.end());
+}
 
 std::optional<ObjectMetadata> metadata_of(const Node& node) {
   return ObjectMetadata::of(node.stat, node.xattrs.get_bytes(xattrs::metadata));
@@ -86,7 +99,9 @@ Bucket Bucket::with_settings(std::shared_ptr<const BucketSettings> settings) con
 
 Result<Void> Bucket::check_owner() const {
   if (files_.call().uid == 0 || files_.call().uid == node_.stat.uid) return Void{};
-  return refuse(codes::access_denied, "Only the bucket's owner may do this.");
+  Error error = refuse(codes::access_denied, "Only the bucket's owner may do this.").error();
+  error.code = Errno::acces;
+  return std::unexpected(std::move(error));
 }
 
 ObjectLock Bucket::lock_of(const Object& object) const {

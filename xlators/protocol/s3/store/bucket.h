@@ -42,7 +42,8 @@ class Bucket {
   Bucket seen_by(Files files) const;
   Bucket housekeeping() const { return seen_by(files_.housekeeping()); }
   Bucket with_settings(std::shared_ptr<const BucketSettings> settings) const;
-  /// errors  AccessDenied: the caller is neither the owner nor root
+  /// errors  AccessDenied: the caller is neither the owner nor root. As a refusal by the modes,
+  ///         the error has the errno acces.
   Result<Void> check_owner() const;
   /// Outside a bucket with object lock it is empty, even if the file is a copy of a locked one.
   ObjectLock lock_of(const Object& object) const;
@@ -84,6 +85,8 @@ class Bucket {
   std::shared_ptr<const BucketSettings> settings_ = std::make_shared<const BucketSettings>();
 };
 
+/// Returns the sorted names in the volume's root that a bucket can have. Suspends.
+Result<std::vector<std::string>> bucket_names(const Files& files);
 /// Returns the metadata, or nothing if the node is not an object.
 std::optional<ObjectMetadata> metadata_of(const Node& node);
 /// Returns the metadata of the object `DIRECTORY/`, if there is one. A directory that a mount has

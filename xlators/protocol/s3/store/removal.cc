@@ -47,6 +47,8 @@ Result<Absence> remove_in(const Bucket& bucket, const InodePtr& directory, const
 /// For a key that has only the version "null". errors  as remove_in
 Result<Deleted> remove_unlocked(const Bucket& bucket, const Key& key, const Deletion& deletion) {
   TRY_VOID(check_id_is_possible(bucket, deletion.version_id));
+  // With versioning, only a directory comes here, and it has no data to lose.
+  if (!bucket.settings().has_versions()) TRY_VOID(Result<Void>(deletion.may_destroy_null));
   Deleted deleted;
   TRY(const std::optional<Node> directory, bucket.find_directory(key.parents()));
   if (!directory || deletion.version_id.value_or(null_id) != null_id) return deleted;
@@ -72,6 +74,11 @@ Result<Deleted> remove_locked(LockedKey& locked, const Deletion& deletion) {
   TRY_VOID(locked.begin_change());
   const History& history = locked.history();
   const Version* victim = is_by_id ? history.find(*deletion.version_id) : history.current();
+  // While versioning is suspended, a new delete marker takes the place of the version "null".
+  const bool hits_null = is_by_id ? deletion.version_id == null_id
+                                  : bucket.settings().versioning != Versioning::enabled;
+  if (const Version* null = history.find(null_id); hits_null && null != nullptr && !null->is_marker)
+    TRY_VOID(Result<Void>(deletion.may_destroy_null));
   if (victim != nullptr && !victim->is_marker && deletion.condition.is_set()) {
     TRY(const Object object, locked.look_up(*victim));
     TRY(const std::optional<ObjectMetadata> metadata,

@@ -16,6 +16,8 @@ struct Deletion {
   std::optional<std::string_view> version_id;
   DeleteCondition condition;
   bool bypasses_governance = false;
+  /// The outcome if the deletion turns out to destroy the version "null" for good.
+  Result<Void> may_destroy_null = Void{};
 };
 
 struct Deleted {

@@ -9,7 +9,6 @@
 #include <algorithm>
 
 #include "core/check.h"
-#include "core/text/units.h"
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/names/reserved_names.h"
 #include "xlators/protocol/s3/errors.h"
@@ -130,7 +129,6 @@ Result<std::vector<std::string>> names_in(const Files& own, const InodePtr& dire
 /// removes their directory if it is empty.
 Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root,
                               std::optional<std::int64_t> now_s) {
-  constexpr std::int64_t idle_max_s = 7 * units::day_s;
   const Files& files = own.files();
   const std::string name = own.node().stat.gfid.text();
   TRY(const InodePtr directory, find_own_directory(files, root, name));
@@ -138,8 +136,8 @@ Result<Void> abort_uploads_in(const Bucket& own, const InodePtr& root,
   TRY(const std::vector<std::string> ids, names_in(files, directory));
   for (const std::string& id : ids) {
     TRY(const std::optional<Node> node, files.find(directory, id));
-    if (!node || (now_s && node->stat.mtime.sec >= *now_s - idle_max_s)) continue;
-    if (now_s) TRY_VOID(confirm_time(files, node->stat.mtime.sec + idle_max_s));
+    if (!node || (now_s && node->stat.mtime.sec >= *now_s - upload_idle_max_s)) continue;
+    if (now_s) TRY_VOID(confirm_time(files, node->stat.mtime.sec + upload_idle_max_s));
     const Result<Void> removed =
         Upload::with(own, id, std::nullopt, [](const Upload& upload) { return upload.remove(); });
     if (!removed && code_of(removed.error()) != codes::no_such_upload) return removed;

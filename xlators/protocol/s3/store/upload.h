@@ -4,10 +4,14 @@
 
 #include <map>
 
+#include "core/text/units.h"
 #include "xlators/protocol/s3/model/upload_records.h"
 #include "xlators/protocol/s3/store/bucket.h"
 
 namespace ashlar::s3 {
+
+/// An upload that is not used for this long is aborted, whatever the lifecycle rules say.
+inline constexpr std::int64_t upload_idle_max_s = 7 * units::day_s;
 
 std::unexpected<Error> upload_not_found();
 

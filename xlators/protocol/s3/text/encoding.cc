@@ -1,6 +1,7 @@
 // Encodes and decodes text.
 #include "xlators/protocol/s3/text/encoding.h"
 
+#include <fmt/core.h>
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -154,6 +155,28 @@ std::optional<std::size_t> utf8_length(std::string_view text) {
     text.remove_prefix(bytes);
   }
   return count;
+}
+
+std::string place_of(std::string_view document, std::size_t offset) {
+  const std::string_view before = document.substr(0, offset);
+  const std::string_view line = before.substr(before.rfind('\n') + 1);  // npos + 1 is 0
+  const auto begins_character = [](char byte) { return (byte & 0xc0) != 0x80; };
+  return fmt::format("line {}, column {}", std::ranges::count(before, '\n') + 1,
+                     std::ranges::count_if(line, begins_character) + 1);
+}
+
+std::optional<std::string> why_not_utf8(std::string_view document) {
+  if (document.starts_with("\xFF\xFE") || document.starts_with("\xFE\xFF") ||
+      document.substr(0, 2).contains('\0'))
+    return "The document is in UTF-16 or UTF-32. Save it as UTF-8.";
+  for (std::size_t at = 0, bytes = 0; at < document.size(); at += bytes) {
+    bytes = document[at] == '\0' ? 0 : name_text::character_bytes(document.substr(at));
+    if (bytes == 0)
+      return fmt::format(
+          "The document has a NUL, or a byte that is not UTF-8, in {}. Save it as UTF-8.",
+          place_of(document, at));
+  }
+  return {};
 }
 
 }  // namespace ashlar::s3

@@ -43,5 +43,9 @@ bool has_control(std::string_view text);
 bool is_token(std::string_view text);
 /// Returns the number of characters, or nothing if the text is not UTF-8.
 std::optional<std::size_t> utf8_length(std::string_view text);
+/// Returns "line 3, column 7" for an offset in a document.
+std::string place_of(std::string_view document, std::size_t offset);
+/// Returns a message for the author of a document that is not UTF-8, or that has a NUL.
+std::optional<std::string> why_not_utf8(std::string_view document);
 
 }  // namespace ashlar::s3

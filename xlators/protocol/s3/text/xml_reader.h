@@ -16,6 +16,7 @@ struct XmlElement {
   std::string name;
   std::string text;
   std::vector<XmlElement> children;
+  int line = 0;  ///< Of its start tag.
 
   /// The first child of this name, or null.
   const XmlElement* child(std::string_view child_name) const;

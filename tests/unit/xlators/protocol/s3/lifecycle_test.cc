@@ -61,5 +61,55 @@ TEST(S3Lifecycle, AllConditionsMustHoldAndTheTimeIsRoundedUp) {
   EXPECT_EQ(Lifecycle::parse(rules.xml).value().xml, rules.xml);
 }
 
+TEST(S3Lifecycle, ANumberOfVersionsToKeepNeedsNoDays) {
+  const auto with_old = [](const std::string& inner) {
+    return with_rule("<Filter/>",
+                     "<NoncurrentVersionExpiration>" + inner + "</NoncurrentVersionExpiration>");
+  };
+  const std::string none = "<NewerNoncurrentVersions>0</NewerNoncurrentVersions>";
+  const Lifecycle two = with_old("<NewerNoncurrentVersions>2</NewerNoncurrentVersions>").value();
+  EXPECT_FALSE(two.of_old({"a"}, 5, 1, {}));
+  EXPECT_EQ(two.of_old({"a"}, 5, 2, {}).value().due_s, day_s);
+  EXPECT_EQ(with_old(none + "<NoncurrentDays>3</NoncurrentDays>")
+                .value()
+                .of_old({"a"}, 5, 0, {})
+                .value()
+                .due_s,
+            4 * day_s);
+  EXPECT_EQ(code(with_old(none)), "MalformedXML");
+  EXPECT_EQ(code(with_old(none + "<NoncurrentDays>0</NoncurrentDays>")), "InvalidArgument");
+}
+
+TEST(S3Lifecycle, AllVersionsExpireOnlyWithDays) {
+  const auto with_all = [](const std::string& other, const std::string& value) {
+    return with_rule("<Filter/>", "<Expiration>" + other + "<ExpiredObjectAllVersions>" + value +
+                                      "</ExpiredObjectAllVersions></Expiration>");
+  };
+  EXPECT_EQ(with_all("<Days>1</Days>", "true").value().of_all_versions({"a"}, 5, {}).value().due_s,
+            2 * day_s);
+  EXPECT_FALSE(with_all("<Days>1</Days>", "false").value().of_all_versions({"a"}, 5, {}));
+  EXPECT_EQ(code(with_all("", "true")), "MalformedXML");
+  EXPECT_EQ(code(with_all("<Days>1</Days>", "yes")), "MalformedXML");
+}
+
+TEST(S3Lifecycle, AnErrorHasItsLineAndItsCause) {
+  using namespace std::string_view_literals;
+  for (const auto& [text, line, cause] :
+       {std::tuple("<LifecycleConfiguration>\r\n<Days>1</Day></LifecycleConfiguration>"sv, "line 2",
+                   "Days"),
+        {"<LifecycleConfiguration>\n<ID>a & b</ID></LifecycleConfiguration>", "line 2", "&amp;"},
+        {"<LifecycleConfiguration>\n<ID>a&b c;</ID></LifecycleConfiguration>", "line 2", "&amp;"},
+        {"<LifecycleConfiguration>\n<Rule>\n", "line 2", "Rule"},
+        {"\n<?xml version='1.0'?><LifecycleConfiguration/>", "line 2", "empty line"},
+        {"\n<!DOCTYPE a><LifecycleConfiguration/>", "line 2", "DOCTYPE"},
+        {"<LifecycleConfiguration>\n\n<Rules/></LifecycleConfiguration>", "line 3", "Rules"},
+        {"<LifecycleConfiguration>\n<Rule/></LifecycleConfiguration>", "line 2", "Status"},
+        {"<a>\n\xe9</a>", "line 2", "UTF-8"},
+        {"\xff\xfe<\0"sv, "", "UTF-16"}}) {
+    const std::string message = message_of(Lifecycle::parse(text).error());
+    EXPECT_TRUE(message.contains(line) && message.contains(cause)) << message;
+  }
+}
+
 }  // namespace
 }  // namespace ashlar::s3
