@@ -57,7 +57,7 @@ unit_programs = {
   },
   # Whole volumes, with the graphs that glusterd generates.
   'volumes': {'dependencies': [rpc_dep, volfile_source_dep, recycle_protocol_dep, quota_protocol_dep]},
-  'fuse': {'dependencies': fuse_bridge_dep},
+  'fuse': {'dependencies': [fuse_bridge_dep, mount_control_dep]},
   's3': {'dependencies': [s3_formats_dep, s3_protocol_dep]},
   'glusterd': {
     'sources': 'glusterd/raft_pool.cc',
