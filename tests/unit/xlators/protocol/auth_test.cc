@@ -71,9 +71,30 @@ TEST(AuthTest, ADirectoryMayHaveAddressesOfItsOwn) {
 TEST(AuthTest, AnyUserCanSendFromAHighPort) {
   Applicant who = from("10.0.0.7");
   who.port = 40000;
-  EXPECT_EQ(by_lists("*", "", who), Verdict::reject);
+  EXPECT_EQ(by_lists("*", "", who), Verdict::needs_privileged_port);
+  EXPECT_FALSE(is_let_in({Verdict::needs_privileged_port, Verdict::dont_care}));
   EXPECT_EQ(judge_address({{"auth.addr./b.allow", "*"}}, "/b", who, true, knows_alice),
             Verdict::accept);
+  who.key = "of a credential";
+  EXPECT_EQ(by_lists("*", "", who), Verdict::accept);
+}
+
+TEST(AuthTest, TheKeywordAdmitsCredentialsAndTheOwnHost) {
+  Applicant holder = from("10.0.0.7");
+  EXPECT_EQ(by_lists("pool", "", holder), Verdict::dont_care);
+  EXPECT_EQ(by_lists("pool", "", from("127.0.0.1")), Verdict::accept);
+  holder.key = "of a credential";
+  EXPECT_EQ(by_lists("10.0.0.8,pool", "", holder), Verdict::accept);
+  EXPECT_EQ(by_lists("10.0.0.8", "", holder), Verdict::dont_care);
+  EXPECT_EQ(by_lists("pool", "10.0.0.7", holder), Verdict::reject);
+}
+
+TEST(AuthTest, AHostThatHasNamedNoDirectoryMayWantAnyOfThem) {
+  Applicant who = from("10.0.0.7");
+  who.subdir.reset();
+  EXPECT_EQ(by_lists("/home(10.0.0.7)", "/tmp(10.0.0.7)", who), Verdict::accept);
+  EXPECT_EQ(by_lists("/home(10.0.0.8)", "", who), Verdict::dont_care);
+  EXPECT_EQ(by_lists("/home(10.0.0.7)", "10.0.0.7", who), Verdict::reject);
 }
 
 TEST(AuthTest, AUserNeedsHerPassword) {
@@ -114,9 +135,9 @@ TEST(AuthTest, BlanksSeparateAddressesButNotTheNameOfADirectory) {
 }
 
 TEST(AuthTest, ADirectoryHasOneSpelling) {
-  EXPECT_EQ(normal_path(""), "/");
-  EXPECT_EQ(normal_path("//"), "/");
-  EXPECT_EQ(normal_path("a//b/"), "/a/b");
+  EXPECT_EQ(address_list::normal_path(""), "/");
+  EXPECT_EQ(address_list::normal_path("//"), "/");
+  EXPECT_EQ(address_list::normal_path("a//b/"), "/a/b");
   EXPECT_EQ(by_lists("*", "/home/(10.0.0.8)", from("10.0.0.8", "/home")), Verdict::reject);
 }
 
