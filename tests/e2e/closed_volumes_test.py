@@ -58,7 +58,10 @@ def test_a_refusal_prints_the_command_that_admits_the_host(box):
     assert Volume(nodes[0], "vol", "-").get("auth.allow") == f"pool,{client.address},{other.address}"
 
     nodes[1].gluster("volume", "disallow", "vol", client.address)
-    wait_for("the end of its mount", lambda: is_cut_off(mounts[1]))
+    for node in nodes:
+        wait_for("the end of its sessions", lambda node=node: f"{client.address}:" not in node.gluster(
+            "volume", "status", "vol", "clients").stdout)
+    mounts[1].abandon()
     assert command_in(refusal(client.mount, nodes[1], "vol"))
     assert not is_cut_off(mounts[2]) and not is_cut_off(mounts[0])
 
@@ -93,7 +96,8 @@ def test_a_user_needs_a_credential_or_the_administrators_word(box):
         with GfapiClient(host, node, volume.name, uid) as program:
             return program.status
 
-    assert [status_on(node, 0), status_on(node, NOBODY), status_on(client, 0)] == ["ok", "EACCES", "EACCES"]
+    found = [status_on(node, 0), status_on(node, NOBODY), status_on(client, 0)]
+    assert found == ["ok", "EACCES", "EACCES"], found
     node.gluster("volume", "allow", volume.name, client.address)
     assert [status_on(client, 0), status_on(client, NOBODY)] == ["ok", "EACCES"]
     message = refusal(client.mount, node, volume.name, "xlator-option=*client*.client-bind-insecure=on")

@@ -12,7 +12,7 @@ from lib.pool import PoolVolume, make_pool
 from lib.shell import run, wait_for
 
 ROOT = Path(__file__).resolve().parents[2]
-DUMP, PORTMAP, HANDSHAKE, FOPS = 123451501, 34123456, 14398633, 1298437
+DUMP, PORTMAP, HANDSHAKE, LOCAL_LINKS, RELAY = 123451501, 34123456, 14398633, 1634953324, 1634953330
 
 # The requests that a server answers, with what the answer may hold. It must refuse every other one, so a new request fails this
 # test until it is closed to strangers or listed here.
@@ -35,6 +35,8 @@ ANSWERED = {
         f"{HANDSHAKE}/0": "nothing",
         f"{HANDSHAKE}/1": "an error",  # SETVOLUME
         f"{HANDSHAKE}/4": "the caller's own number",  # SET_LK_VER
+        **{f"{LOCAL_LINKS}/{procedure}": "an error" for procedure in (1, 2)},
+        **{f"{RELAY}/{procedure}": "an errno" for procedure in (1, 2, 3, 4)},
     },
 }
 
@@ -57,6 +59,8 @@ def check_answer(name, kind, replies):
     for reply in replies:
         if kind == "an error":
             assert struct.unpack(">i", reply[:4].encode("latin-1")) == (-1,), (name, reply)
+        elif kind == "an errno":
+            assert struct.unpack(">i", reply[:4].encode("latin-1"))[0] in errno.errorcode and not reply[4:].strip("\0"), (name, reply)
         elif kind == "no volume":
             assert json.loads(reply)["data"] == {"volumes": []}, (name, reply)
         elif kind == "nothing":

@@ -63,14 +63,16 @@ Result<Void> Volume::bring_up() {
   Result<std::string> text = source_.first();
   if (!text) {
     const bool is_answer = text.error() == Errno::noent || !arguments_.volfile.empty() ||
-                           text.error() == Errno::opnotsupp ||
-                           (text.error() == Errno::acces && text.error().origin == "tls");
+                           text.error() == Errno::opnotsupp || text.error() == Errno::acces;
     if (!is_answer) text.error().code = Errno::notconn;
     return std::unexpected(text.error());
   }
   TRY_VOID(follower_.start(*std::move(text), source_.pinned_id()));
   const Result<VolfileFollower::Bricks> bricks = follower_.connect(source_);
-  if (!bricks) return fail(Errno::io, "gfapi", bricks.error().detail);
+  if (!bricks) {
+    const bool is_refused = bricks.error() == Errno::acces;
+    return fail(is_refused ? Errno::acces : Errno::io, "gfapi", bricks.error().detail);
+  }
   const Result<Void> has_root =
       *bricks == VolfileFollower::Bricks::down
           ? fail(Errno::io, "gfapi",

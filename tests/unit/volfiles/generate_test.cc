@@ -148,6 +148,7 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   const Volume volume = volume_of(*GetParam().recording);
   std::optional<Volfile> generated = generate(volume, GetParam().file);
   ASSERT_TRUE(generated) << "no generator for " << GetParam().file;
+  recorded::restore_open_defaults(*generated, volume);
   for (VolumeBlock& block : generated->volumes)
     std::erase_if(block.options, [](const auto& option) {
       return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
@@ -210,9 +211,11 @@ TEST(GeneratedVolfile, OfASnapshotKeepsTheOriginsLeafNamesAndIsReadOnly) {
     const std::string file = entry.path().filename();
     std::optional<Volfile> generated = generate(volume, file);
     ASSERT_TRUE(generated) << file;
+    recorded::restore_open_defaults(*generated, volume);
     for (VolumeBlock& block : generated->volumes)
       std::erase_if(block.options, [](const auto& option) {
-        return option.key == "ashlar.place" || option.key == "ashlar.brick-id";
+        return option.key == "ashlar.place" || option.key == "ashlar.brick-id" ||
+               option.key == "ashlar.is-snapshot";
       });
     // GlusterFS's index watches for the snapshot's name, which no pending xattr contains.
     std::string expected = recorded::volfile_text(entry.path());

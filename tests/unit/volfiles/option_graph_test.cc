@@ -196,6 +196,7 @@ TEST_P(OptionSample, IsWhatTheCommandLeadsTo) {
   } else {
     FAIL() << "no generator for " << part;
   }
+  recorded::restore_open_defaults(generated, volume);
   for (VolumeBlock& block : generated.volumes)
     std::erase_if(block.options, [](const auto& option) {
       return option.key == "ashlar.relay-peers" || option.key == "ashlar.generation" ||

@@ -38,6 +38,18 @@ Volfile sorted(Volfile volfile) {
   return volfile;
 }
 
+void restore_open_defaults(Volfile& volfile, const Volume& volume) {
+  const auto is_default = [&](const char* key) { return !volume.options.contains(key); };
+  for (VolumeBlock& block : volfile.volumes) {
+    std::erase_if(block.options, [&](const VolfileOption& option) {
+      return (option.key == "rpc-auth-allow-insecure" && is_default("server.allow-insecure")) ||
+             (option.key == "client-bind-insecure" && is_default("client.bind-insecure"));
+    });
+    for (VolfileOption& option : block.options)
+      if (option.key.starts_with("auth.addr.") && option.value == "pool") option.value = "*";
+  }
+}
+
 void adopt_identity(Volume& volume, const std::filesystem::path& brick_file) {
   const Result<Volfile> graph = parse_volfile(volfile_text(brick_file), brick_file.string());
   ASSERT_TRUE(graph) << describe(graph.error());

@@ -36,7 +36,7 @@ TEST(VolumeOptions, TableHasEachKeyOnceAndDefaultsThatFit) {
     const Result<std::string> checked = validate_option(option, *option.default_value);
     EXPECT_TRUE(checked) << option.key << ": " << describe(checked.error());
   }
-  EXPECT_EQ(keys.size(), 426u);
+  EXPECT_EQ(keys.size(), 427u);
 }
 
 TEST(VolumeOptions, ListsWhatHelpAndGetShow) {
