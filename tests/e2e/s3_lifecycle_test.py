@@ -130,7 +130,8 @@ def test_a_rule_removes_all_versions_of_an_old_object(box):
     client.delete("/bucket/tmp/a")
     client.put("/bucket/tmp/a")
     everything = rule("<Prefix>tmp/</Prefix>",
-                      "<Expiration><Days>1</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>")
+                      "<Expiration><Days>1</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>"
+                      "</Expiration>")
     set_rules(client, "/bucket", everything)
     wait_for("the pass", lambda: [one.key for one in versions(client, "/bucket")] == ["kept", "kept"], timeout_s=30)
     client.put("/locked", headers=WITH_LOCK)

@@ -42,8 +42,8 @@ std::expected<std::vector<std::int64_t>, Refusal> parse_s3_groups(std::string_vi
   return groups;
 }
 
-/// Reads a whole file, so that a second pair in it is noticed. A person gives two lines, and so does
-/// an input that goes on with commands.
+/// Reads a whole file, so that a second pair in it is noticed. A person gives two lines, and so
+/// does an input that goes on with commands.
 std::expected<std::string, Refusal> read_key_input(Session& session) {
   constexpr std::size_t bytes_max = 64 << 10;
   std::string text;

@@ -53,9 +53,9 @@ TEST(Authorize, AsksForRootSquashAndShowsIt) {
   EXPECT_EQ(Json::parse(granted.out)["volAuthorize"]["rootSquash"], true);
 }
 
-Ran import_key(std::vector<std::string> lines) {
+Ran import_key(std::vector<std::string> lines, std::deque<Answer> answers = {success()}) {
   return run({"volume", "s3", "v", "key", "add", "old", "uid", "1", "gid", "1", "import"},
-             {success()}, std::move(lines));
+             std::move(answers), std::move(lines));
 }
 
 TEST(S3Import, ReadsAPairAsPeopleSaveIt) {
@@ -100,7 +100,7 @@ TEST(S3Import, RefusesWhatCouldMeanTwoThingsAndQuotesNoSecret) {
                       4)},
          "UTF-16"},
         {{"AKIA1", std::string(1 << 17, 'x')}, "64 KiB"}}) {
-    const Ran ran = import_key(lines);
+    const Ran ran = import_key(lines, {});
     EXPECT_TRUE(ran.requests.empty() && ran.exit_code != 0) << cause;
     EXPECT_TRUE(ran.printed().contains(cause) && !ran.printed().contains("hidden"))
         << ran.printed();

@@ -15,7 +15,7 @@
 namespace ashlar::s3 {
 namespace {
 
-/// Returns the bucket if the caller may list some of it. The owner and root see it under any policy.
+/// Returns the bucket if the caller may list some of it. The owner and root always see it.
 Result<std::optional<Bucket>> visible_bucket(const Exchange& exchange, const std::string& name) {
   TRY(const Bucket bucket, Bucket::find(exchange.files(), name));
   if (!bucket.check_owner()) {
