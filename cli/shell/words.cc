@@ -33,6 +33,8 @@ constexpr std::string_view later_commands[] = {"health",
                                                "health mute",
                                                "health unmute",
                                                "peer rename",
+                                               "volume allow",
+                                               "volume disallow",
                                                "volume authorize"};
 
 }  // namespace

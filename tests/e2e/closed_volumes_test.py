@@ -9,7 +9,7 @@ from lib import snapshots, users
 from lib.case import as_user, expect_errno, only_ashlar, quick
 from lib.credentials import authorize, install, mount_with, refusal
 from lib.gfapi_client import GfapiClient
-from lib.pool import PoolVolume, make_pool
+from lib.pool import make_pool
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -75,7 +75,8 @@ def test_the_commands_refuse_what_would_not_take_effect(box):
 
     edit("allow", "10.0.0.0/24, 10.0.0.7", "/home(10.2.0.1", "10.2.0.2)", "10.0.0.7")
     listed = "pool,10.0.0.0/24,10.0.0.7,/home(10.2.0.1|10.2.0.2)"
-    for words, expected in ((("allow", "10.0.1.1", "no;host"), "not an address"), (("allow", "10.1.1.1"), "auth.reject"),
+    for words, expected in ((("allow", "10.0.1.1", "no;host"), "not an address"),
+                            (("allow", "10.1.1.1"), "auth.reject"),
                             (("allow", "!10.0.0.9"), "every other host"), (("allow", "/a(pool)"), "entry of its own"),
                             (("allow", ","), "auth.allow"), (("disallow", "10.0.0.7"), "10.0.0.0/24"),
                             (("disallow", "10.0.0.0/24", "10.9.9.9"), "has no entry 10.9.9.9"),
@@ -140,7 +141,8 @@ def test_other_hosts_see_only_the_volumes_that_admit_them(box):
 
 @quick
 def test_a_reset_keeps_access_and_protection(box):
-    kept = [("auth.allow", "10.0.0.1"), ("features.worm", "on"), ("server.root-squash", "on"), ("server.allow-insecure", "on")]
+    kept = [("auth.allow", "10.0.0.1"), ("features.worm", "on"), ("server.root-squash", "on"),
+            ("server.allow-insecure", "on")]
     volume, _ = closed_volume(box, start=False, options=[*kept, ("performance.io-thread-count", "32")])
     said = volume.node.gluster("volume", "reset", volume.name, "force").stderr
     info = volume.info()
@@ -193,7 +195,8 @@ def test_a_snapshot_follows_the_list_and_refuses_changes(box):
     text = node.gluster("system::", "getspec", "/snaps/monday/vol").stdout
     volfile, point = box.scratch / "own.vol", box.new_mount_point()
     volfile.write_text(re.sub(r"(?m)^\s*option (username|password|read-only) .*\n", "", text))
-    wait_for("the mount", lambda: client.run([client.product.program("glusterfs"), "-f", volfile, point], check=False).returncode == 0)
+    mount = [client.product.program("glusterfs"), "-f", volfile, point]
+    wait_for("the mount", lambda: client.run(mount, check=False).returncode == 0)
     try:
         expect_errno(errno.EROFS, os.unlink, point / "file")
         assert (point / "file").read_text() == "kept"

@@ -110,8 +110,8 @@ def test_a_script_that_copies_files_fails_after_a_power_loss(box):
     """Each cp has ended when the power fails. The script's next one learns of the loss, and another job does not."""
     volume, mount = start(box, "replica3")
     script = f"cp /etc/passwd {mount / 'early'}; echo copied; read; cp /etc/passwd {mount / 'late'}"
-    with subprocess.Popen(["bash", "-ec", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          text=True, start_new_session=True) as job:
+    with subprocess.Popen(["bash", "-ec", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE, text=True, start_new_session=True) as job:
         assert job.stdout.readline() == "copied\n"
         volume.lose_power(0, 1, 2)
         volume.restore_power(0, 1, 2)

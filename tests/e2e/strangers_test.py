@@ -14,8 +14,8 @@ from lib.shell import run, wait_for
 ROOT = Path(__file__).resolve().parents[2]
 DUMP, PORTMAP, HANDSHAKE, LOCAL_LINKS, RELAY = 123451501, 34123456, 14398633, 1634953324, 1634953330
 
-# The requests that a server answers, with what the answer may hold. It must refuse every other one, so a new request fails this
-# test until it is closed to strangers or listed here.
+# The requests that a server answers, with what the answer may hold. It must refuse every other one, so a new request
+# fails this test until it is closed to strangers or listed here.
 EVERY_SERVER = {
     f"{DUMP}/1": "the numbers of the programs",
     f"{DUMP}/2": "nothing",
@@ -60,7 +60,8 @@ def check_answer(name, kind, replies):
         if kind == "an error":
             assert struct.unpack(">i", reply[:4].encode("latin-1")) == (-1,), (name, reply)
         elif kind == "an errno":
-            assert struct.unpack(">i", reply[:4].encode("latin-1"))[0] in errno.errorcode and not reply[4:].strip("\0"), (name, reply)
+            code, = struct.unpack(">i", reply[:4].encode("latin-1"))
+            assert code in errno.errorcode and not reply[4:].strip("\0"), (name, reply)
         elif kind == "no volume":
             assert json.loads(reply)["data"] == {"volumes": []}, (name, reply)
         elif kind == "nothing":
@@ -84,7 +85,8 @@ def test_an_unnamed_host_gets_no_data_no_name_and_no_configuration(box):
                info["volume-id"], info["username"], info["password"]]
 
     key, certificate = box.scratch / "key.pem", box.scratch / "certificate.pem"
-    run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x", "-keyout", key, "-out", certificate])
+    run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x",
+         "-keyout", key, "-out", certificate])
     programs = constants(r"\w+\{(\d{7,}), (\d+)\}", "rpc/codec/messages.h", "rpc/codec/reports.h")
     operations = constants(r'string_view \w+ =\s+"([a-z0-9-]+)"', "protocol/cli_protocol.h", "glusterd/pool/links.h")
     assert len(programs) > 5 and {"volume-top", "pool-state"} < set(operations)
@@ -94,8 +96,8 @@ def test_an_unnamed_host_gets_no_data_no_name_and_no_configuration(box):
 
     for program, port in listeners(node):
         plan["protocols"] = ["ashlar-pool", "ashlar-provisioner"] if program == "glusterd" else []
-        asked = stranger.run(["/usr/bin/python3", Path(__file__).with_name("programs") / "ask_everything.py", node.address, port],
-                             stdin=json.dumps(plan), timeout_s=120)
+        asker = Path(__file__).with_name("programs") / "ask_everything.py"
+        asked = stranger.run(["/usr/bin/python3", asker, node.address, port], stdin=json.dumps(plan), timeout_s=120)
         answers = json.loads(asked.stdout)
         for name, replies in answers.items():
             assert not [secret for secret in secrets if secret in "".join(replies)], (program, name, replies)
@@ -104,4 +106,5 @@ def test_an_unnamed_host_gets_no_data_no_name_and_no_configuration(box):
         handshake = answers[f"{HANDSHAKE}/{2 if program == 'glusterd' else 1}"]
         if program == "glusterd" or f"{port}" in node.gluster("system::", "portmap", "brick2port", volume.brick).stdout:
             refusals = [reply for reply in handshake if ord(reply[7]) == errno.EACCES]
-            assert refusals and all(f"gluster volume allow vol {stranger.address}" in reply for reply in refusals), handshake
+            remedy = f"gluster volume allow vol {stranger.address}"
+            assert refusals and all(remedy in reply for reply in refusals), handshake

@@ -28,7 +28,8 @@ def open_pool(box, release):
 
 def check_upgrade(box, node):
     """Runs what the packages run before they are unpacked."""
-    return node.run(["sh", "-s"], stdin=(box.ours.installed() / "libexec/ashlar/check-upgrade").read_text(), check=False)
+    script = (box.ours.installed() / "libexec/ashlar/check-upgrade").read_text()
+    return node.run(["sh", "-s"], stdin=script, check=False)
 
 
 @contextlib.contextmanager
@@ -39,7 +40,8 @@ def guest(host, volume):
         disk.truncate(1 << 20)
     os.chown(mount / "disk.raw", NOBODY, NOBODY)
     mount.unmount()
-    qemu = host.start([*as_uid(NOBODY), "qemu-io", "-f", "raw", f"gluster://{volume.node.address}/{volume.name}/disk.raw"],
+    qemu = host.start([*as_uid(NOBODY), "qemu-io", "-f", "raw",
+                       f"gluster://{volume.node.address}/{volume.name}/disk.raw"],
                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     lines, is_over = [], threading.Event()
 
@@ -82,8 +84,9 @@ def upgrade_by_the_guide(box, release):
             node.become(box.ours)
             node.start_glusterd()
             wait_for("the heals", lambda node=node: healed(volume, node), timeout_s=180, poll_s=1)
-            wait_for("the clients", lambda node=node: node.run(["ss", "-Htn", "state", "established", "sport >= :49152"]).stdout
-                     .count(f" {hypervisor.address}:") == 1, timeout_s=60)
+            sockets = ["ss", "-Htn", "state", "established", "sport >= :49152"]
+            wait_for("the clients", lambda node=node: node.run(sockets).stdout.count(f" {hypervisor.address}:") == 1,
+                     timeout_s=60)
     assert client.finish() > 10
     return nodes, volume, stranger
 
@@ -101,7 +104,6 @@ def upgrade_without_the_step(box, release):
     for words in re.findall(r"'(gluster volume (?:allow|set) [^']*)'", remedy):
         nodes[2].run(["sh", "-c", words])
     assert ("host-refused", volume.name) not in obstacles(nodes[2], nodes[1])
-    wait_for("the client", lambda: user.address in nodes[2].gluster("volume", "status", volume.name,
-                                                                    f"{nodes[2].address}:{volume.bricks[2]}", "clients").stdout,
-             timeout_s=60)
+    status = ["volume", "status", volume.name, f"{nodes[2].address}:{volume.bricks[2]}", "clients"]
+    wait_for("the client", lambda: user.address in nodes[2].gluster(*status).stdout, timeout_s=60)
     assert client.finish() > 0

@@ -1,9 +1,9 @@
 """Sends every request that it can form to one port of a test's node, and prints the answers as JSON.
 
 usage: ask_everything.py HOST PORT <PLAN
-PLAN is a JSON object with "programs" (pairs of number and version), "operations" (of the CLI protocol), "protocols" (names
-for TLS), "certificate" and "key" (paths), "volume", "brick" and "volfile_ids". The output maps the name of each request that
-was not refused outright to its replies, in Latin-1.
+PLAN is a JSON object with "programs" (pairs of number and version), "operations" (of the CLI protocol), "protocols"
+(names for TLS), "certificate" and "key" (paths), "volume", "brick" and "volfile_ids". The output maps the name of
+each request that was not refused outright to its replies, in Latin-1.
 """
 
 import json

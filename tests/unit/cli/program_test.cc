@@ -255,6 +255,8 @@ TEST(Help, HasThePatternsOfGlusterfs) {
       "status}",
       "volume audit <VOLNAME> [since <TIME>] [until <TIME>] [path <PATH>] [user <USER>]",
       "volume authorize <VOLNAME> <NAME> [read-only] [root-squash] [expires {<DURATION> | <TIME>}]",
+      "volume allow <VOLNAME> <ADDRESS>...",
+      "volume disallow <VOLNAME> <ADDRESS>...",
       "volume grants <VOLNAME>",
       "volume revoke <VOLNAME> <NAME> [key <KEY>]",
       "volume check <VOLNAME> [repair|purge] [min-age <AGE>]",

@@ -215,7 +215,7 @@ TEST_F(Events, OnlyRootSeesOrTestsWebhooks) {
     data(op::events_status);
     for (const std::string_view name : {op::events_status, op::events_test, op::events_test_here}) {
       const Reply reply = ask(name, Json::object(), true);
-      EXPECT_TRUE(reply.op_ret != 0 && reply.op_errstr.empty()) << name;
+      EXPECT_TRUE(reply.op_ret != 0 && reply.op_errstr.contains("as root on a node")) << name;
     }
   });
 }

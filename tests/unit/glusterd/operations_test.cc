@@ -15,7 +15,10 @@ TEST_F(Operations, AVolumeComesAndGoesAndSurvivesARestart) {
     EXPECT_EQ(info["id"], made["id"]);
     EXPECT_EQ(info["status"], 0);
     EXPECT_EQ(info["bricks"][0]["name"], brick("b"));
-    EXPECT_EQ(info["options"][0]["name"], "storage.fips-mode-rchecksum");
+    std::map<std::string, std::string> options;
+    for (const Json& option : info["options"]) options[option["name"]] = option["value"];
+    EXPECT_EQ(options["storage.fips-mode-rchecksum"], "on");
+    EXPECT_EQ(options["auth.allow"], "pool");
   });
   with_daemon([&] {
     EXPECT_EQ(data(op::volume_list)["volumes"], Json({"v"}));
@@ -199,10 +202,11 @@ TEST_F(Operations, OverTheNetworkNothingIsChanged) {
   with_daemon([&] {
     const Reply refused = ask(op::volume_create, create_args("v", {brick("b")}), true);
     EXPECT_EQ(refused.op_ret, -1);
-    EXPECT_EQ(refused.op_errstr, "");
+    EXPECT_TRUE(refused.op_errstr.contains("as root on a node")) << refused.op_errstr;
     EXPECT_FALSE(fs::exists(directory_.path() + "/b"));
     EXPECT_EQ(ask(op::volume_list, Json::object(), true).op_ret, 0);
-    EXPECT_EQ(ask(op::volume_profile, {{"volname", "v"}, {"action", "start"}}, true).op_errstr, "");
+    EXPECT_EQ(ask(op::volume_profile, {{"volname", "v"}, {"action", "start"}}, true).op_errstr,
+              refused.op_errstr);
   });
 }
 
@@ -216,20 +220,20 @@ Json top_args(const char* what, std::int64_t block_size, std::int64_t block_coun
           {"block_count", block_count}};
 }
 
-TEST_F(Operations, RemoteCallersNeitherClearCountersNorWriteToBricks) {
+TEST_F(Operations, RemoteCallersNeitherReadCountersNorWriteToBricks) {
   with_daemon([&] {
     // Only a request that reaches its handler learns that the volume is missing.
     const auto is_admitted = [&](std::string_view name, const Json& args, bool is_remote) {
       return ask(name, args, is_remote).op_errstr.contains("does not exist");
     };
-    Json profile = {{"volname", "v"}, {"action", "info"}, {"info", "cumulative"}};
-    EXPECT_TRUE(is_admitted(op::volume_profile, profile, true));
-    EXPECT_TRUE(is_admitted(op::volume_top, top_args("write-perf", 0, 0), true));
-    profile["info"] = "clear";
     for (const bool is_remote : {false, true}) {
-      EXPECT_EQ(is_admitted(op::volume_profile, profile, is_remote), !is_remote);
-      for (const Json& args : {top_args("clear", 0, 0), top_args("write-perf", 512, 1),
-                               top_args("read-perf", 512, 1), top_args("open", 512, 1)})
+      for (const char* info : {"cumulative", "clear"}) {
+        const Json profile = {{"volname", "v"}, {"action", "info"}, {"info", info}};
+        EXPECT_EQ(is_admitted(op::volume_profile, profile, is_remote), !is_remote);
+      }
+      for (const Json& args :
+           {top_args("write-perf", 0, 0), top_args("clear", 0, 0), top_args("write-perf", 512, 1),
+            top_args("read-perf", 512, 1), top_args("open", 512, 1)})
         EXPECT_EQ(is_admitted(op::volume_top, args, is_remote), !is_remote) << args;
     }
   });

@@ -217,6 +217,17 @@ TEST(Store, TakesOverGlusterFS11AndRegeneratesItsVolfilesOnce) {
   EXPECT_FALSE(store.read());
 }
 
+/// Returns a volfile with GlusterFS's defaults for access, which admit every host and every port.
+std::string with_open_defaults(std::string volfile) {
+  for (const auto& [closed, open] :
+       {std::pair<std::string_view, std::string_view>{".allow pool\n", ".allow *\n"},
+        {"    option rpc-auth-allow-insecure off\n", ""},
+        {"    option client-bind-insecure off\n", ""}})
+    for (std::size_t at = 0; (at = volfile.find(closed)) != std::string::npos;)
+      volfile.replace(at, closed.size(), open);
+  return volfile;
+}
+
 TEST(Store, ExportsWhatGlusterFS103Wrote) {
   const TempDir dir;
   const std::string home = dir.path() + "/home", target = dir.path() + "/export";
@@ -241,7 +252,7 @@ TEST(Store, ExportsWhatGlusterFS103Wrote) {
     if (entry.path().extension() == ".vol")  // one path in them tells where glusterd's directory is
       for (std::size_t at; (at = text.find("/var/lib/glusterd")) != std::string::npos;)
         text.replace(at, 17, home);
-    EXPECT_EQ(text_of(copy), text) << copy;
+    EXPECT_EQ(with_open_defaults(text_of(copy)), text) << copy;
   }
   EXPECT_EQ(text_of(target + "/geo-replication/secret.pem"), "theirs");
   EXPECT_EQ(text_of(target + "/vols/v/quota.conf"), "limits");
@@ -276,7 +287,7 @@ TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {
       ++count;
       const auto ours = files.find(entry.path().filename());
       ASSERT_NE(ours, files.end()) << entry.path();
-      std::string text = ours->second;
+      std::string text = with_open_defaults(ours->second);
       for (const char* own : {"    option ashlar.generation ", "    option ashlar.place ",
                               "    option ashlar.replicas ", "    option ashlar.brick-id "})
         for (std::size_t at = 0; (at = text.find(own)) != text.npos;)

@@ -105,6 +105,11 @@ class DefaultGraphTest : public testing::TestWithParam<Variant> {
   }
   void TearDown() override { log_sink::set_level(LogLevel::info); }
 
+  void admit_everybody() {
+    volume.options["auth.allow"] = "*";
+    volume.options["server.allow-insecure"] = "on";
+  }
+
   void set_options(const Variant& variant) {
     for (const auto& [key, value] : variant.options) volume.options[key] = value;
   }
@@ -229,7 +234,10 @@ TEST_P(DefaultGraphTest, TakesItsOptionsWhileItRuns) {
   });
 }
 
-TEST_F(DefaultGraphTest, LetsStrangersInByAddress) { with_both(false, work); }
+TEST_F(DefaultGraphTest, LetsStrangersInByAddress) {
+  admit_everybody();
+  with_both(false, work);
+}
 
 TEST_F(DefaultGraphTest, RefusesStrangersWithoutTheCredentials) {
   volume.options["auth.allow"] = "10.1.2.3";
@@ -261,6 +269,7 @@ TEST_F(DefaultGraphTest, StartsABrickAgain) {
 }
 
 TEST_F(DefaultGraphTest, ServesTheJournalOnlyToTrustedClients) {
+  admit_everybody();
   volume.options["changelog.changelog"] = "on";
   for (const bool is_trusted : {false, true})
     with_both(is_trusted, [&](Graph& client) {

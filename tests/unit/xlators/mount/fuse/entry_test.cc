@@ -15,9 +15,9 @@ TEST_F(FuseEntries, ShakesHandsWithWhatItServes) {
     EXPECT_EQ(handshake.major, 7u);
     EXPECT_EQ(handshake.max_write, 1u << 20);
     for (unsigned flag : {FUSE_ASYNC_READ, FUSE_POSIX_LOCKS, FUSE_FLOCK_LOCKS, FUSE_DO_READDIRPLUS,
-                          FUSE_PARALLEL_DIROPS})
+                          FUSE_PARALLEL_DIROPS, FUSE_POSIX_ACL})
       EXPECT_TRUE(handshake.flags & flag) << flag;
-    for (unsigned flag : {FUSE_POSIX_ACL, FUSE_WRITEBACK_CACHE, FUSE_ATOMIC_O_TRUNC})
+    for (unsigned flag : {FUSE_WRITEBACK_CACHE, FUSE_ATOMIC_O_TRUNC})
       EXPECT_FALSE(handshake.flags & flag) << flag;
   });
 }
@@ -27,6 +27,10 @@ TEST_F(FuseEntries, AclMountsLeaveAclsAndTheUmaskToTheKernelAndTheBrick) {
     EXPECT_TRUE(handshake.flags & FUSE_POSIX_ACL);
     EXPECT_TRUE(handshake.flags & FUSE_DONT_MASK);
   });
+}
+
+TEST_F(FuseEntries, AMountWithoutAclsDoesNotAnnounceThem) {
+  with({.acl = false}, [&] { EXPECT_FALSE(handshake.flags & FUSE_POSIX_ACL); });
 }
 
 TEST_F(FuseEntries, GivesEachObjectOneNumber) {

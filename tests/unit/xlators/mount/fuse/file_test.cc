@@ -206,7 +206,7 @@ TEST_F(FuseFiles, ReleaseLetsGoOfTheFd) {
 }
 
 TEST_F(FuseFiles, HidesInternalAttributesAndServesVirtualOnes) {
-  with_file({}, O_RDWR, [&] {
+  with_file({.acl = false}, O_RDWR, [&] {
     child->on<Getxattr>([](Call&, Getxattr& op) -> Result<Getxattr::Reply> {
       DictReply reply;
       if (op.name_.empty()) {
