@@ -67,7 +67,12 @@ Outcome<Json> allow_hosts(Services& services, const Fields& fields) {
   Entries rejected, notes;
   if (volume.options.contains("auth.reject")) rejected.push_back(volume.options.at("auth.reject"));
   for (const std::string& entry : given) {
-    if (entry.starts_with('!'))
+    if (entry.starts_with('/') && !entry.contains('('))
+      return refuse(fmt::format(
+          "{0} would admit every host to that directory; name the hosts, as in '{0}(ADDRESS)'",
+          entry));
+    if (entry.starts_with('!') || entry.contains("(!") || entry.contains("|!") ||
+        entry.contains(" !"))
       return refuse(
           fmt::format("{} would admit every other host; to keep a host out, use 'gluster "
                       "volume disallow' or the option auth.reject",

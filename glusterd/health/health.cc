@@ -185,7 +185,12 @@ void Health::add_findings(const NodeFacts& facts, Age age, Nanos wait, NodeRepor
       Findings all;
       check(all);
       std::vector<Finding> bad = all.list();
-      std::erase_if(bad, [](const Finding& one) { return one.state == Finding::State::good; });
+      std::erase_if(bad, [](const Finding& one) {
+        // Any host can cause an intended refusal, which says nothing about the pool.
+        const bool is_intended_refusal =
+            one.state == Finding::State::note && one.code == coded("host-refused").code;
+        return one.state == Finding::State::good || is_intended_refusal;
+      });
       return bad;
     });
     return checks.findings.age() <= late_findings_age_max ? findings : std::nullopt;

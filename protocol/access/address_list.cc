@@ -77,6 +77,20 @@ bool has_misplaced_keyword(std::string_view list) {
   return false;
 }
 
+bool has_unmatchable_address(std::string_view list) {
+  const auto is_unmatchable = [](std::string_view address) {
+    if (address.starts_with('!')) address.remove_prefix(1);
+    if (AddressRange::parse(address)) return false;
+    if (address.contains('/')) return true;
+    if (address.find_first_of("*?[") != std::string_view::npos)
+      return address.find_first_not_of("0123456789abcdefABCDEF.:*?[]!^-") != std::string_view::npos;
+    return address.find_first_not_of("0123456789.") == std::string_view::npos;
+  };
+  return std::ranges::any_of(entries_of(list), [&](std::string_view entry) {
+    return std::ranges::any_of(addresses_for(entry, {}), is_unmatchable);
+  });
+}
+
 bool matches(std::string_view list, const Host& host, const NameCheck& has_address) {
   if (host.belongs_to_pool && has_keyword(list)) return true;
   for (const std::string_view entry : entries_of(list))

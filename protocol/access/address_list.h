@@ -32,6 +32,9 @@ std::vector<std::string_view> entries_of(std::string_view list);
 bool has_keyword(std::string_view list);
 /// Whether the keyword stands where it has no meaning: after "!", or in the entry of a directory.
 bool has_misplaced_keyword(std::string_view list);
+/// Whether the list has a network or a pattern that no address can match, such as a network with a
+/// dotted mask, a part of an address, or a pattern for host names.
+bool has_unmatchable_address(std::string_view list);
 
 /// Whether `address` matches "*", an address, a pattern, a CIDR range or a host name. A leading "!"
 /// negates the entry. Suspends in `has_address`.

@@ -107,7 +107,8 @@ def test_sockets_that_were_opened_up_still_obey_root_only(box):
     gluster = [*as_uid(NOBODY), node.product.program("gluster"), "--mode=script"]
     assert volume.name in node.run([*gluster, "volume", "list"]).stdout
     assert node.run([*gluster, "volume", "stop", volume.name], check=False).returncode != 0
-    assert password_of(volume) not in node.run([*gluster, "system::", "getspec", volume.name]).stdout
+    fetched = node.run([*gluster, "system::", "getspec", volume.name], check=False)
+    assert fetched.returncode != 0 and password_of(volume) not in fetched.stdout
     assert volume.is_brick_up()
 
 
@@ -244,6 +245,7 @@ def test_names_and_strangers_forge_no_log_lines(box):
 
     wait_for("the brick's complaint about the directory", names_the_directory)
     stranger.gluster(f"--remote-host={node.address}", "volume", "get", volume.name, forged, check=False)
+    node.gluster("volume", "set", volume.name, forged, "on", check=False)
     logs = {path.name: path.read_bytes() for path in node.logs.rglob("*.log")}
     assert len([name for name, text in logs.items() if b"E forged" in text]) >= 2, logs.keys()
     for name, text in logs.items():

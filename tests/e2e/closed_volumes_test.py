@@ -77,6 +77,8 @@ def test_the_commands_refuse_what_would_not_take_effect(box):
     listed = "pool,10.0.0.0/24,10.0.0.7,/home(10.2.0.1|10.2.0.2)"
     for words, expected in ((("allow", "10.0.1.1", "no;host"), "not an address"),
                             (("allow", "10.1.1.1"), "auth.reject"),
+                            (("allow", "/a(!10.0.0.9)"), "every other host"), (("allow", "/a"), "every host"),
+                            *((("allow", one), "10.0.0.0/24") for one in ("10.0.0.0/255.0.0.0", "10.0.0", "server*")),
                             (("allow", "!10.0.0.9"), "every other host"), (("allow", "/a(pool)"), "entry of its own"),
                             (("allow", ","), "auth.allow"), (("disallow", "10.0.0.7"), "10.0.0.0/24"),
                             (("disallow", "10.0.0.0/24", "10.9.9.9"), "has no entry 10.9.9.9"),
@@ -234,6 +236,13 @@ def test_a_brick_that_cannot_start_gives_its_reason(box):
     (volume.brick / ".glusterfs").mkdir(exist_ok=True)
     (volume.brick / ".glusterfs/indices").write_text("not a directory")
     assert "indices" in refusal(volume.start)
+
+
+def test_an_intended_refusal_leaves_the_pool_healthy(box):
+    volume, client = closed_volume(box)
+    refusal(client.mount, volume.node, volume.name)
+    assert client.address in volume.node.gluster("doctor", check=False).stdout
+    assert "host-refused" not in volume.node.gluster("health", "--json", check=False).stdout
 
 
 def test_a_credential_admits_its_holder_to_a_secured_pool(box):

@@ -46,6 +46,7 @@ def the_rules_hold_for_a_user(box, kind):
     directory = volume.node.mount(volume.node, volume.name, UNCACHED) / "dir"
     (directory / "inner").mkdir(parents=True)
     os.chown(directory, USER, USER)
+    volume.set("server.allow-insecure", "on")
     with Replacer(volume.node, volume, USER) as client:
         for round_number in range(8):  # the names hash to different subvolumes
             check_rules(client, directory, round_number)

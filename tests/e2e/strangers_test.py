@@ -36,7 +36,8 @@ ANSWERED = {
         f"{HANDSHAKE}/1": "an error",  # SETVOLUME
         f"{HANDSHAKE}/4": "the caller's own number",  # SET_LK_VER
         **{f"{LOCAL_LINKS}/{procedure}": "an error" for procedure in (1, 2)},
-        **{f"{RELAY}/{procedure}": "an errno" for procedure in (1, 2, 3, 4)},
+        **{f"{RELAY}/{procedure}": "an error" for procedure in (1, 3, 4)},
+        f"{RELAY}/2": "an errno",
     },
 }
 

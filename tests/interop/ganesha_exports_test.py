@@ -85,7 +85,6 @@ def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
         admin.gluster("volume", "stop", "second")
         admin.gluster("volume", "delete", "second")
         wait_for("the removal of the file",
-                 lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout
-                 == "clients.first.conf\nexport.first.conf\n")
+                 lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout == "export.first.conf\n")
     finally:
         ganesha.stop()

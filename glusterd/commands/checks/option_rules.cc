@@ -110,9 +110,11 @@ std::string_view expected_instead(const VolumeOption& option, const std::string&
       (key == "auth.reject" &&
        (address_list::has_keyword(value) || address_list::has_misplaced_keyword(value))))
     return "the word pool only as an entry of its own in auth.allow";
-  if (key == "auth.allow" || key == "auth.reject")
-    return unless(!has_empty_label(value), "host names and addresses without empty parts");
-  return {};
+  if (key != "auth.allow" && key != "auth.reject") return {};
+  if (has_empty_label(value)) return "host names and addresses without empty parts";
+  return unless(!address_list::has_unmatchable_address(value),
+                "whole host names, whole addresses, networks such as 10.0.0.0/24, and patterns "
+                "for addresses such as 10.0.*");
 }
 
 }  // namespace
