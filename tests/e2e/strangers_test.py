@@ -35,7 +35,8 @@ ANSWERED = {
         f"{HANDSHAKE}/0": "nothing",
         f"{HANDSHAKE}/1": "an error",  # SETVOLUME
         f"{HANDSHAKE}/4": "the caller's own number",  # SET_LK_VER
-        **{f"{LOCAL_LINKS}/{procedure}": "an error" for procedure in (1, 2)},
+        f"{LOCAL_LINKS}/1": "no link",
+        f"{LOCAL_LINKS}/2": "nothing",
         **{f"{RELAY}/{procedure}": "an error" for procedure in (1, 3, 4)},
         f"{RELAY}/2": "an errno",
     },
@@ -63,6 +64,8 @@ def check_answer(name, kind, replies):
         elif kind == "an errno":
             code, = struct.unpack(">i", reply[:4].encode("latin-1"))
             assert code in errno.errorcode and not reply[4:].strip("\0"), (name, reply)
+        elif kind == "no link":
+            assert reply.rstrip("\0") == "\0\0\0\0\xff\xff\xff\xff", (name, reply)
         elif kind == "no volume":
             assert json.loads(reply)["data"] == {"volumes": []}, (name, reply)
         elif kind == "nothing":

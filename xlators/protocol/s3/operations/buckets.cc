@@ -17,7 +17,7 @@ namespace {
 
 /// Returns the bucket if the caller may list some of it. The owner and root always see it.
 Result<std::optional<Bucket>> visible_bucket(const Exchange& exchange, const std::string& name) {
-  TRY(const Bucket bucket, Bucket::find(exchange.files(), name));
+  TRY(Bucket bucket, Bucket::find(exchange.files(), name));
   if (!bucket.check_owner()) {
     const Result<Bucket> configured = load_settings(bucket);
     // Damaged settings of one bucket must not hide the others.
