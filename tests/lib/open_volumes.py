@@ -1,13 +1,14 @@
 """The upgrade of a pool whose volumes rely on the open defaults of 0.5.0 and of GlusterFS."""
 
 import contextlib
+import json
 import os
 import re
 import subprocess
 import threading
 
 from lib.gfapi_client import as_uid
-from lib.ok_to_stop import obstacles, verdict
+from lib.ok_to_stop import obstacles
 from lib.pool import PoolVolume, connected, probe
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
@@ -91,7 +92,7 @@ def upgrade_by_the_guide(box, release):
     return nodes, volume, stranger
 
 
-def upgrade_without_the_step(box, release):
+def upgrade_without_the_step(box, release, has_verdict=True):
     nodes, volume = open_pool(box, release)
     user = box.node(release, glusterd=False)
     client = SteadyClient(user, nodes, volume, pause_s=0.1)
@@ -100,10 +101,12 @@ def upgrade_without_the_step(box, release):
     nodes[2].start_glusterd()
     command = f"gluster volume allow {volume.name} {user.address}"
     wait_for("the problem", lambda: command in nodes[2].gluster("health", check=False).stdout, timeout_s=60, poll_s=1)
-    remedy, = (one["remedy"] for one in verdict(nodes[2], nodes[1])["obstacle"] if one["code"] == "host-refused")
+    problems = json.loads(nodes[2].gluster("health", "--json", check=False).stdout)["health"]["problems"]
+    remedy, = (one["remedy"] for one in problems if one["code"] == "host-refused")
+    assert not has_verdict or ("host-refused", volume.name) in obstacles(nodes[2], nodes[1])
     for words in re.findall(r"'(gluster volume (?:allow|set) [^']*)'", remedy):
         nodes[2].run(["sh", "-c", words])
-    assert ("host-refused", volume.name) not in obstacles(nodes[2], nodes[1])
+    assert not has_verdict or ("host-refused", volume.name) not in obstacles(nodes[2], nodes[1])
     status = ["volume", "status", volume.name, f"{nodes[2].address}:{volume.bricks[2]}", "clients"]
     wait_for("the client", lambda: user.address in nodes[2].gluster(*status).stdout, timeout_s=60)
     assert client.finish() > 0
