@@ -49,6 +49,8 @@ bool is_plain(const Call& call, const F& op) {
   if (call.is_internal() || !target_inode(op)) return false;
   return std::ranges::all_of(op.xdata, [](const Dict::Entry& entry) {
     if (AnyOf<F, Lookup, Readdirp> && requests_cached_xattr(entry.first.text())) return true;
+    // The age of a listing matters only if it has to continue on the bricks.
+    if (std::same_as<F, Readdirp> && entry.first == removed_names::key) return true;
     return std::same_as<F, Lookup> &&
            (entry.first == keys::gfid_req || entry.first == keys::mdata ||
             entry.first == keys::content || entry.first == lookup_keys::may_be_old);

@@ -298,6 +298,21 @@ TEST_F(ReadDelegationTest, ARestartedBrickWaitsOnlyForHoldersThatHaveNotReconnec
   });
 }
 
+/// A mount adds the age to each request but the first. On the bricks, such a listing would count as
+/// another descriptor's, and fail after a name has been replaced.
+TEST_F(ReadDelegationTest, AListingThatTellsItsAgeContinuesInTheCache) {
+  share("2x3", [&](App& holder, App&) {
+    hold(holder);
+    const FdPtr fd = holder.send(Opendir{.loc = holder.at("d")}).fd;
+    const auto first = holder.send(Readdirp{.fd = fd, .size = 4096}).entries;
+    const auto hits = counter(holder, "hits");
+    Readdirp rest{.fd = fd, .offset = first.back().d_off, .size = 4096};
+    rest.xdata.set_int(removed_names::key, 1000);
+    EXPECT_TRUE(holder.send(std::move(rest)).at_end);
+    EXPECT_EQ(counter(holder, "hits"), hits + 1);
+  });
+}
+
 TEST_F(ReadDelegationTest, AListingContinuesWithoutItsDelegationAndOnAnotherFd) {
   share("2x3", [&](App& holder, App& other) {
     for (int i = 0; i < 9; ++i)
