@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/acl.h"
+#include "protocol/keys.h"
 #include "volume_test.h"
 
 namespace ashlar::delegation_test {
