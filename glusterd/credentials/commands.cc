@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "glusterd/credentials/credentials.h"
+#include "glusterd/credentials/nfs_clients.h"
 #include "glusterd/credentials/refused_hosts.h"
 #include "glusterd/credentials/survey.h"
 #include "protocol/cli_protocol.h"
@@ -47,12 +48,18 @@ std::set<std::string> volumes_with_rebalance_task(Services& services) {
   return names;
 }
 
+/// Completes a change between an open and a secured pool. Suspends.
+Outcome<Json> reply_on_mode(Services& services) {
+  TRY_VOID(update_nfs_exports(services));
+  return confirmed_reply(services);
+}
+
 /// Each step waits for the last one, so that the pool's own processes never lose a brick.
 Outcome<Json> secure_pool(Services& services, const Fields& fields) {
   using enum admission::Mode;
   TRY(const bool is_forced, fields.boolean("force"));
   const admission::Mode before = access_of(services).mode;
-  if (before == secured) return confirmed_reply(services);
+  if (before == secured) return reply_on_mode(services);
   TRY_VOID(services.cluster.preview(SetAccessMode{before, closing}));
   TRY_VOID(ensure_authority(services));
   AccessSurvey survey = await_access(services, &AccessSurvey::late);
@@ -70,13 +77,13 @@ Outcome<Json> secure_pool(Services& services, const Fields& fields) {
   const Outcome<Void> may_close = is_forced ? Void{} : check_nobody_loses_access(survey);
   TRY_VOID(services.cluster.commit(SetAccessMode{closing, may_close ? secured : open}));
   if (!may_close) return std::unexpected(may_close.error());
-  return confirmed_reply(services);
+  return reply_on_mode(services);
 }
 
 Outcome<Json> open_pool(Services& services, const Fields&) {
   if (!access_of(services).has_authority()) return Json::object();
   TRY_VOID(services.cluster.commit(SetAccessMode{access_of(services).mode, admission::Mode::open}));
-  return confirmed_reply(services);
+  return reply_on_mode(services);
 }
 
 Outcome<Json> show_pool_access(Services& services, const Fields&) {

@@ -88,3 +88,24 @@ def test_the_exports_follow_the_option_and_the_state_of_the_volume(box):
                  lambda: admin.run(["ls", f"{STORAGE}/nfs-ganesha/exports"]).stdout == "export.first.conf\n")
     finally:
         ganesha.stop()
+
+
+def test_securing_the_pool_closes_an_export_for_every_host(box):
+    admin, _ = make_pool(box, 2)
+    volume = Volume.create(admin, store=box.new_store(kind="dir"), options=[("auth.allow", "*")])
+    admin.gluster("volume", "set", "all", "cluster.enable-shared-storage", "enable")
+    admin.gluster("nfs-ganesha", "enable")
+    volume.set("ganesha.enable", "on")
+
+    def expect_open(is_open):
+        def has_changed():
+            text = admin.run(["cat", f"{STORAGE}/nfs-ganesha/exports/export.{volume.name}.conf"], check=False).stdout
+            return "EXPORT" in text and ("Clients = *" in text) == is_open
+
+        wait_for(f"the export to be {'open' if is_open else 'closed'}", has_changed, timeout_s=20, poll_s=0.3)
+
+    expect_open(True)
+    admin.gluster("pool", "secure")
+    expect_open(False)
+    admin.gluster("pool", "secure", "off")
+    expect_open(True)

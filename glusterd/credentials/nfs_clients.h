@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "glusterd/commands/services.h"
 #include "glusterd/state/state.h"
 
 namespace ashlar::glusterd {
@@ -13,5 +14,8 @@ namespace ashlar::glusterd {
 /// errors  the change enables the export, and auth.allow names no host or a node is too old
 Outcome<std::vector<std::string>> nfs_export_arguments(const ClusterState& state,
                                                        const Volume& before, const Volume& after);
+
+/// Rewrites the clients of all exports, which depend on whether the pool is secured. Suspends.
+Outcome<Void> update_nfs_exports(Services& services);
 
 }  // namespace ashlar::glusterd

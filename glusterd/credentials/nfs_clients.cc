@@ -1,4 +1,4 @@
-#include "glusterd/handlers/nfs_clients.h"
+#include "glusterd/credentials/nfs_clients.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -52,6 +52,20 @@ Outcome<std::vector<std::string>> nfs_export_arguments(const ClusterState& state
       fmt::format("ganesha.clients={}", fmt::join(allowed, ",")),
       fmt::format("ganesha.rejected={}", fmt::join(rejected, ",")),
       fmt::format("ganesha.privileged-port={}", !is_enabled(after, "server.allow-insecure"))};
+}
+
+Outcome<Void> update_nfs_exports(Services& services) {
+  const ClusterState state = services.cluster.state();  // a copy, because running a hook suspends
+  for (const auto& [name, record] : state.volumes) {
+    TRY(const std::vector<std::string> clients,
+        nfs_export_arguments(state, record.volume, record.volume));
+    if (clients.empty()) continue;
+    std::vector<std::string> arguments = {"--volname=" + name, "-o"};
+    arguments.append_range(clients);
+    arguments.push_back("--gd-workdir=" + services.settings.working_directory);
+    services.hooks.after("set", arguments);
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::glusterd
