@@ -245,6 +245,7 @@ def test_names_and_strangers_forge_no_log_lines(box):
 
     wait_for("the brick's complaint about the directory", names_the_directory)
     stranger.gluster(f"--remote-host={node.address}", "volume", "get", volume.name, forged, check=False)
+    assert any(b"E forged" in path.read_bytes() for path in node.logs.rglob("*.log")), "the stranger's text is logged"
     node.gluster("volume", "set", volume.name, forged, "on", check=False)
     logs = {path.name: path.read_bytes() for path in node.logs.rglob("*.log")}
     assert len([name for name, text in logs.items() if b"E forged" in text]) >= 2, logs.keys()

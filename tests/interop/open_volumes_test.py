@@ -14,7 +14,7 @@ def test_the_printed_commands_keep_the_present_clients(box):
 
 @timeout(300)
 def test_health_names_the_hosts_that_an_unprepared_move_refuses(box):
-    upgrade_without_the_step(box, box.theirs, has_verdict=False)  # the node has no peers until the pool is formed again
+    upgrade_without_the_step(box, box.theirs, is_glusterfs=True)
 
 
 def test_the_check_before_the_move_lists_the_clients(box):

@@ -92,10 +92,13 @@ def upgrade_by_the_guide(box, release):
     return nodes, volume, stranger
 
 
-def upgrade_without_the_step(box, release, has_verdict=True):
+def upgrade_without_the_step(box, release, is_glusterfs=False):
+    """A node that has left GlusterFS has no peers yet, and a mount of GlusterFS ends when a brick refuses it."""
     nodes, volume = open_pool(box, release)
     user = box.node(release, glusterd=False)
-    client = SteadyClient(user, nodes, volume, pause_s=0.1)
+    client = None if is_glusterfs else SteadyClient(user, nodes, volume, pause_s=0.1)
+    if is_glusterfs:
+        user.mount(nodes[0], volume.name)
     power_off([nodes[2]])
     nodes[2].become(box.ours)
     nodes[2].start_glusterd()
@@ -103,10 +106,13 @@ def upgrade_without_the_step(box, release, has_verdict=True):
     wait_for("the problem", lambda: command in nodes[2].gluster("health", check=False).stdout, timeout_s=60, poll_s=1)
     problems = json.loads(nodes[2].gluster("health", "--json", check=False).stdout)["health"]["problems"]
     remedy, = (one["remedy"] for one in problems if one["code"] == "host-refused")
-    assert not has_verdict or ("host-refused", volume.name) in obstacles(nodes[2], nodes[1])
+    assert is_glusterfs or ("host-refused", volume.name) in obstacles(nodes[2], nodes[1])
     for words in re.findall(r"'(gluster volume (?:allow|set) [^']*)'", remedy):
         nodes[2].run(["sh", "-c", words])
-    assert not has_verdict or ("host-refused", volume.name) not in obstacles(nodes[2], nodes[1])
+    assert is_glusterfs or ("host-refused", volume.name) not in obstacles(nodes[2], nodes[1])
+    if is_glusterfs:
+        assert any("Shutting down" in log.read_text(errors="replace") for log in user.logs.glob("*.log"))
+        client = SteadyClient(user, nodes, volume, pause_s=0.1)
     status = ["volume", "status", volume.name, f"{nodes[2].address}:{volume.bricks[2]}", "clients"]
     wait_for("the client", lambda: user.address in nodes[2].gluster(*status).stdout, timeout_s=60)
     assert client.finish() > 0
