@@ -84,7 +84,7 @@ class Client:
         self.mount = self._mount()
 
     def _mount(self):
-        options = (f"xlator-option=vol-client-{index}.{option}" for index, link in enumerate(self.links)
+        options = (f"xlator-option={self.volume.name}-client-{index}.{option}" for index, link in enumerate(self.links)
                    for option in (f"remote-host={ADDRESS}", f"remote-port={link.port}"))
         return self.node.mount(self.volume.node, self.volume.name, ",".join(options))
 

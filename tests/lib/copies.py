@@ -9,7 +9,7 @@ from lib import xattr_form
 _BLOCK = 1 << 16
 # Each brick's own, or written by each brick on its own clock.
 _OWN_XATTRS = ("trusted.glusterfs.volume-id", "trusted.SGI_ACL_", "security.selinux", "trusted.afr.",
-               "trusted.ashlar.posix-locks", "trusted.ashlar.replicas")
+               "trusted.ashlar.posix-locks", "trusted.ashlar.replicas", "trusted.glusterfs.sums.")
 _MDATA = "trusted.glusterfs.mdata"
 _HIDDEN = (".glusterfs", ".glusterfs-anonymous-inode-")
 
