@@ -40,7 +40,7 @@ sys.path[:0] = [str(TESTS), str(TESTS / "posix")]
 sys.dont_write_bytecode = sys.pycache_prefix is None  # no compiled modules in the source tree
 
 from lib import crashes, isolate, needs, product, rdma, skips  # noqa: E402
-from lib.case import Inapplicable, Skipped, timeout_of  # noqa: E402
+from lib.case import Skipped, timeout_of  # noqa: E402
 from lib.sandbox import Sandbox  # noqa: E402
 from lib.shell import DaemonTimeout  # noqa: E402
 
@@ -101,8 +101,6 @@ def _attempt(test, arguments):
         test(*arguments)
     except Skipped as reason:
         record.update(outcome="skipped", text=str(reason))
-    except Inapplicable as reason:
-        record.update(outcome="inapplicable", text=str(reason))
     except Exception as error:
         # A timeout during the cleanup after another failure has that failure as its context.
         may_retry = isinstance(error, DaemonTimeout) and error.__context__ is None
@@ -220,8 +218,8 @@ def run_isolated(options, path, names):
 
 
 def report(record):
-    words = {"passed": "PASS", "failed": "FAIL", "skipped": "SKIP", "inapplicable": "N/A "}
-    note = f"  ({record['text']})" if record["outcome"] in ("skipped", "inapplicable") else ""
+    words = {"passed": "PASS", "failed": "FAIL", "skipped": "SKIP"}
+    note = f"  ({record['text']})" if record["outcome"] == "skipped" else ""
     print(f"{words[record['outcome']]} {record['label']} {record['seconds']:.1f} s{note}", flush=True)
     if record["outcome"] == "failed":
         print("     " + record["text"].rstrip().replace("\n", "\n     "), flush=True)
@@ -306,7 +304,7 @@ def main():
     if options.image:
         options.image = str(Path(options.image).resolve())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    counts = {"passed": 0, "failed": 0, "skipped": 0, "inapplicable": 0}
+    counts = {"passed": 0, "failed": 0, "skipped": 0}
     unsteady = []
     if options.list:
         for path, names in sandboxes:
@@ -321,7 +319,7 @@ def main():
         Path(options.summary).write_text(json.dumps({**counts, "left_out": len(left_out), "unsteady": unsteady}))
     skipped = f", {counts['skipped']} skipped" if counts["skipped"] else ""
     print(f"{counts['passed']} passed, {counts['failed']} failed{skipped}" + (f", {len(left_out)} left out" if left_out else ""))
-    ran = counts["passed"] or counts["inapplicable"] or left_out  # a skip is no pass
+    ran = counts["passed"] or left_out  # a skip is no pass
     return 1 if counts["failed"] or not ran and not options.list else 0
 
 

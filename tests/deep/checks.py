@@ -135,7 +135,7 @@ def files_of(folder: str) -> list[str]:
 
 
 def all_checks() -> Iterator[Check]:
-    releases = listed_by(ROOT / "tools/build-previous")
+    release, = listed_by(ROOT / "tools/build-previous")
     yield Check("unit/short", run_short_unit_tests)
     for name in long_meson_tests():
         yield Check(f"unit/{name}", partial(run_long_unit_test, name))
@@ -147,14 +147,13 @@ def all_checks() -> Iterator[Check]:
         yield Check(f"models/{model.stem}", partial(run_model, model), is_parallel=True, has_own_build=True)
     for patch in sorted((TESTS / "sim/mutants").glob("*.patch")):
         yield Check(f"mutants/{patch.stem}", partial(run_on_build, "sim/mutants.py", patch.stem), is_parallel=True)
-    for release in reversed(releases):
-        yield Check(f"upgrade/{release}", partial(run_upgrade, release), "upgrade")
+    yield Check(f"upgrade/{release}", partial(run_upgrade, release), "upgrade")
     for file in files_of("rdma"):
         yield Check(file, partial(run_file, file), file)
     for file in files_of("kubernetes"):
         yield Check(file, partial(run_with_kubernetes, file), file)
     yield Check("package/install", run_package_installation, has_own_build=True)
-    yield Check(f"package/upgrade-{releases[-1]}", partial(run_package_upgrade, releases[-1]), has_own_build=True)
+    yield Check(f"package/upgrade-{release}", partial(run_package_upgrade, release), has_own_build=True)
     for name in ("arm64", "rhel9", "boost", "openssl", "s3-api", "rpm"):
         yield Check(f"platforms/{name}", partial(run_platform, name), has_own_build=name != "rpm")
     yield Check("sanitize", run_sanitized, has_own_build=True)

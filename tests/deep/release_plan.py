@@ -76,13 +76,12 @@ def run_histories(seeds: str, runner: Runner) -> Counts:
     return tallied(runner.build() / "tests/sim/cluster_sim", "--seeds", seeds)
 
 
-def release_checks(commit: str, older_releases: list[str]) -> Iterator[Check]:
+def release_checks(commit: str) -> Iterator[Check]:
     variants = {"sanitize": partial(run_sanitized, is_quick=True),
                 "bench-smoke": partial(run_bench_smoke, programs=builds.DEVELOP)}
     yield Check("lint", lambda _: tallied(ROOT / "tools/lint", "--all"))
     for check in all_checks():
-        if not check.name.endswith(tuple(older_releases)):
-            yield check._replace(run=variants.get(check.name, check.run))
+        yield check._replace(run=variants.get(check.name, check.run))
     first = 10**9 + int(commit[:4], 16) * HISTORIES  # far above the seeds of a campaign
     for seed in range(first, first + HISTORIES, HISTORIES_PER_CHECK):
         seeds = f"{seed}-{seed + HISTORIES_PER_CHECK - 1}"
@@ -95,9 +94,9 @@ def row_of(check: Check) -> str:
 
 def steps_for(commit: str, jobs: int, may_install: bool, seeds_of: str = "") -> Iterator[Step]:
     """`seeds_of` is an earlier commit whose histories are to be repeated."""
-    *older_releases, last_release = listed_by(ROOT / "tools/build-previous")
+    last_release, = listed_by(ROOT / "tools/build-previous")
     built_by = build_steps(commit, last_release, may_install)
-    checks = release_checks(seeds_of or commit, older_releases)
+    checks = release_checks(seeds_of or commit)
     for check in sorted(checks, key=lambda check: (list(NEEDS).index(row_of(check)), not check.is_parallel)):
         needs = NEEDS[row_of(check)]
         directory = DIRECTORIES.get(needs[0], builds.DEVELOP) if needs else builds.DEVELOP

@@ -168,13 +168,13 @@ class Release(unittest.TestCase):
         for text in (COMMIT, later.commit, "build/x"):
             self.assertNotIn(text, page.read_text())
 
-    def test_only_upgrades_from_older_releases_are_left_out(self):
+    def test_no_check_of_the_deep_suite_is_left_out(self):
         builds = release.open_report(self.path, COMMIT, release_plan.steps_for(COMMIT, 1, False)).checks
         checks = list(all_checks())
         for check in checks:
-            self.assertTrue(check.name in builds or check.name.startswith(("upgrade/", "package/upgrade")), check.name)
+            self.assertIn(check.name, builds)
         self.assertEqual(sum(name.startswith(("upgrade/", "package/upgrade")) for name in builds), 2)
-        self.assertEqual({builds[check.name] for check in checks if check.file and check.name in builds}, {"packages"})
+        self.assertEqual({builds[check.name] for check in checks if check.file}, {"packages"})
 
     def test_a_sample_depends_on_the_commit_and_is_never_empty(self):
         def sample(count, **environment):

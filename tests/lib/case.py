@@ -11,10 +11,6 @@ class Skipped(Exception):
     """Raised by a test that cannot run here; the reason is printed and counted."""
 
 
-class Inapplicable(Exception):
-    """Raised by an upgrade test that does not concern the earlier release. No other machine could run it either."""
-
-
 def only_ashlar(where, gluster_does):
     """Skips a test of behaviour where GlusterFS 10.3 is known to do something else.
 

@@ -1,26 +1,19 @@
-"""All nodes are upgraded at once from any release, and peers that were left out are refused."""
+"""All nodes are upgraded at once from the previous release."""
 
 import os
 
 from lib import trees
-from lib.case import Inapplicable, timeout
-from lib.pool import PoolVolume, connected, probe
+from lib.case import timeout
+from lib.pool import connected, probe
 from lib.rolling import healed, power_off, serve
-from lib.shell import CommandFailed, wait_for
-from lib.volume import Volume
-from upgrade.previous import refused_release, release_version, storing_release
+from lib.shell import wait_for
+from upgrade.previous import previous_release
 from upgrade.rolling_test import definitions, fill, make_volumes
-
-REFUSAL = "runs Ashlar 0.4.0 or earlier; upgrade it"
-
-
-def health_of(node):
-    return node.gluster("health", "detail", check=False).stdout
 
 
 @timeout(900)
 def test_a_pool_with_pending_heals_keeps_its_volumes(box):
-    nodes = [box.node(storing_release()) for _ in range(3)]
+    nodes = [box.node(previous_release()) for _ in range(3)]
     for other in nodes[1:]:
         probe(nodes[0], other)
     redundant, others = make_volumes(nodes)
@@ -52,39 +45,3 @@ def test_a_pool_with_pending_heals_keeps_its_volumes(box):
     for volume in redundant:
         if volume.name != "arbitrated":  # its third brick has no data
             assert (nodes[2].mount(nodes[2], volume.name) / "missed").read_bytes() == missed
-
-
-@timeout(120)
-def test_a_node_cannot_join_in_either_direction(box):
-    old, new = box.node(refused_release()), box.node()
-    for prober, probed in (old, new), (new, old):
-        token = probed.gluster("peer", "accept").stdout.split()[-1]
-        assert REFUSAL in prober.gluster("peer", "probe", probed.address, "token", token, check=False).stderr
-
-
-@timeout(120)
-def test_a_client_is_refused(box):
-    client = box.node(refused_release(), glusterd=False)
-    if release_version() == "0.1.0":
-        raise Inapplicable("a client of release 0.1.0 may pass for one of GlusterFS")
-    volume = Volume.create(box.node(), form=("replica", "3"), bricks=3)
-    try:
-        (client.mount(volume.node, volume.name) / "file").write_text("x")
-    except (CommandFailed, OSError):
-        assert not (volume.brick / "file").exists()
-    else:
-        raise AssertionError("the client has written a file")
-    wait_for("the reason in its log", lambda: any(REFUSAL in log.read_text() for log in client.logs.glob("*.log")))
-
-
-@timeout(180)
-def test_a_member_and_a_running_brick_are_reported(box):
-    upgraded, _ = nodes = [box.node(refused_release()) for _ in range(2)]
-    probe(*nodes)
-    volume = PoolVolume.across([upgraded])
-    upgraded.kill_glusterd()
-    upgraded.install(box.ours)
-    upgraded.start_glusterd()
-    assert REFUSAL in upgraded.gluster("volume", "set", volume.name, "user.a", "1", check=False).stderr
-    for peer in f"glusterd on {nodes[1].address}", f"brick {upgraded.address}:{volume.brick}":
-        wait_for(peer, lambda peer=peer: f"{peer} {REFUSAL}" in health_of(upgraded), poll_s=0.5)

@@ -11,7 +11,7 @@ from lib.case import expect_errno, timeout
 from lib.pool import connected, probe
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import previous_release, storing_release
+from upgrade.previous import previous_release
 
 
 def lose_directory(brick, name):
@@ -57,7 +57,7 @@ def test_a_previous_client_heals_a_read_only_volume_but_cannot_write_to_it(box):
 
 def upgraded(box, kind, prepare):
     """Returns a volume on which `prepare(mount)` has run with the previous release."""
-    node = box.node(storing_release())
+    node = box.node(previous_release())
     volume = kinds.create(node, kind)
     mounts = []
 

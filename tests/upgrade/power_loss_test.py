@@ -1,13 +1,11 @@
 """Dispersed volumes keep what their disks have when an upgrade and a power loss come together.
 
-Release 0.4.0 marks unsynced fragments with times, and later releases with write epochs
-(docs/internals/erasure-coding.md). The self-heal daemon is off until the end of each test, so that the old marks
-stay in place and the client makes the decisions.
+The self-heal daemon is off until the end of each test, so that the marks of the previous release stay in place and the
+client makes the decisions.
 """
 
 import os
 import signal
-import time
 from collections.abc import Callable
 
 from e2e.power_loss_test import content, sync_directory, write, write_back
@@ -19,13 +17,11 @@ from lib.pool import probe
 from lib.product import Product
 from lib.sandbox import Sandbox
 from lib.shell import run, wait_for
-from upgrade.previous import previous_release, storing_release
+from upgrade.previous import previous_release
 
 OPTIONS = (("cluster.brick-restart", "off"), ("cluster.disperse-self-heal-daemon", "disable"))
 # The files in "unread" are not used between the upgrade and the next power loss.
 DIRECTORIES = ("read", "unread")
-# Release 0.4.0 trusts a checkpoint only for writes that are some seconds older.
-AGE_S = 8
 # An append at this size begins a new stripe, and needs no undo log.
 ALIGNED_BYTES = 20_480
 
@@ -84,7 +80,6 @@ class Rack:
 
     def write_checkpointed_files(self, prefix: str) -> None:
         self.write_files(prefix)
-        time.sleep(AGE_S)
         self.stop_bricks(signal.SIGTERM)
         self.start_bricks()
         self.require_latest(prefix)
@@ -221,7 +216,7 @@ def two_power_losses_with_a_dead_disk(rack: Rack) -> None:
 def add_upgrade_test(event: Callable[[Rack], None], form: str, file_system: str) -> None:
     @timeout(300)
     def test(box: Sandbox) -> None:
-        release = storing_release(since="0.4.0")  # earlier ones can return garbage after a power loss
+        release = previous_release()
         rack = Rack(box, form, file_system, release, release)
         rack.write_checkpointed_files("old")
         rack.write_files("recent")

@@ -10,7 +10,7 @@ from lib.pool_faults import health
 from lib.rolling import SteadyClient, healed, power_off, serve
 from lib.shell import wait_for
 from lib.volume import Volume
-from upgrade.previous import PREVIOUS_VERSION, previous_release, storing_release
+from upgrade.previous import PREVIOUS_VERSION, previous_release
 
 
 def make_volumes(nodes):
@@ -83,7 +83,7 @@ def test_clients_of_both_releases_go_on_while_one_node_after_another_is_upgraded
 
 @timeout(120)
 def test_a_standalone_node_keeps_its_volume(box):
-    node = box.node(storing_release())
+    node = box.node(previous_release())
     volume = PoolVolume.across([node] * 3, "replica", "3")
     expected, before = fill(node, volume), definitions(node)
     volfiles = f"/var/lib/glusterd/vols/{volume.name}/*.vol"

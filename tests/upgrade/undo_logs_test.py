@@ -9,7 +9,7 @@ from lib import fragments
 from lib.case import timeout
 from lib.disks import DiskVolume
 from lib.shell import wait_for
-from upgrade.previous import storing_release
+from upgrade.previous import previous_release
 
 OPTIONS = (("disperse.eager-lock-timeout", "60"), ("performance.write-behind", "off"), ("cluster.brick-restart", "off"))
 SYNCED = random.Random(1).randbytes(200_000)
@@ -17,7 +17,7 @@ OVERWRITTEN = SYNCED[:100] + bytes(100) + SYNCED[200:]
 
 
 def previous_volume(box):
-    return DiskVolume.on_disks(box.node(storing_release(since="0.3.0")), "disperse", options=OPTIONS)
+    return DiskVolume.on_disks(box.node(previous_release()), "disperse", options=OPTIONS)
 
 
 def have_undo_logs(volume):

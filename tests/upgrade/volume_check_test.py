@@ -1,4 +1,4 @@
-"""The volume check finds nothing in what an earlier release has stored, and refuses to repair with its bricks."""
+"""The volume check finds nothing in what the previous release has stored."""
 
 import os
 
@@ -9,7 +9,7 @@ from lib.rolling import healed, power_off
 from lib.shell import wait_for
 from lib.volume import Volume
 from lib.volume_check import assert_clean, check
-from upgrade.previous import storing_release
+from upgrade.previous import previous_release
 
 SHARD = 4 << 20
 
@@ -38,7 +38,7 @@ def fill(volume):
 
 @timeout(600)
 def test_volumes_of_the_previous_release_have_no_findings(box):
-    node = box.node(storing_release())
+    node = box.node(previous_release())
     volumes = {}
     for kind in ("distribute", "2x3", "arbiter", "2xdisperse", "stripe"):
         form, bricks = FORMS[kind]
