@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import itertools
 import os
+import re
 import signal
 import sys
 import time
@@ -99,6 +100,8 @@ class Writer(archives.Site):
         self.command("create", name, *words, *names, "force")
         for option in options:
             volume.set(*option)
+        if self.version < (0, 3):  # a close must bring the file's data to the bricks
+            volume.set("performance.flush-behind", "off")
         for option in (*OPTIONS, ("cluster.brick-restart", "off")):
             self.if_supported("set", name, *option)
         self.command("start", name)
@@ -107,9 +110,17 @@ class Writer(archives.Site):
         serve(self.nodes[:1], [volume])
         return volume
 
+    @staticmethod
+    def wait_for_bricks(volume, mount, count):
+        """The first release has no .meta."""
+        def connected():
+            return len(re.findall(r"^connected ?= ?1$", volume.statedump(mount.client_pid()), re.MULTILINE))
+
+        wait_for(f"{count} connected bricks", lambda: connected() == count, poll_s=0.2)
+
     def mount(self, volume, bricks_down=0):
         mount = self.nodes[0].mount(self.nodes[0], volume.name, "acl")
-        volume.wait_for_bricks(mount, len(volume.bricks) - bricks_down)
+        self.wait_for_bricks(volume, mount, len(volume.bricks) - bricks_down)
         return mount
 
     def expect(self, volume, folder, *states):
@@ -159,14 +170,19 @@ class Writer(archives.Site):
     def interrupt_rename(self, volume, folder, withheld_from, replaces):
         """The client dies while these bricks wait for its RENAME request."""
         with ThreadPoolExecutor(1) as thread, contextlib.closing(Client(volume, ports_of(volume), 0)) as client:
-            volume.wait_for_bricks(client.mount, len(volume.bricks))
+            self.wait_for_bricks(volume, client.mount, len(volume.bricks))
             top = client.mount / folder
             top.mkdir()
             source, target = self.names_on_two_subvolumes(volume, top) if volume.name == "spread" else ("a", "b")
             files = {source: content("new"), **({target: content("old")} if replaces else {})}
             for name, data in files.items():
                 write(top / name, data, sync=os.fsync)
-            self.expect(volume, folder, having(**files), having(**{target: files[source]}))
+            states = [having(**files), having(**{target: files[source]})]
+            # Sets have stored a record of a rename since 0.4.0, and distribute has since 0.3.0. Without one, an
+            # interrupted rename can leave both names, as the manuals of those releases say.
+            if self.version < ((0, 3) if volume.name == "spread" else (0, 4)):
+                states.append(having(**{source: files[source], target: files[source]}))
+            self.expect(volume, folder, *states)
             for index in withheld_from:
                 client.links[index].share_withheld = 1
             thread.submit(os.rename, top / source, top / target)
@@ -229,8 +245,10 @@ class Writer(archives.Site):
         for volume in redundant[:2]:
             for number, (withheld_from, replaces) in enumerate(itertools.product(([0], [1, 2]), (False, True))):
                 self.interrupt_rename(volume, f"rename{number}", withheld_from, replaces)
-        # The subvolume of the new name gets a RENAME request only if it has a file of that name.
-        for number, (withheld_from, replaces) in enumerate((([0], False), ([0], True), ([1], True))):
+        # The subvolume of the new name gets a RENAME request only if it has a file of that name. Before 0.4.0, it
+        # always got one, and the other subvolume got none.
+        cases = (([0], False), ([0], True), ([1], True)) if self.version >= (0, 4) else (([1], False), ([1], True))
+        for number, (withheld_from, replaces) in enumerate(cases):
             self.interrupt_rename(others[0], f"rename{number}", withheld_from, replaces)
         self.stop_bricks(redundant + others)
         for volume in redundant:
@@ -251,7 +269,10 @@ class Writer(archives.Site):
             write(folder / "file", contents[0], sync=os.fsync)
             for directory in (folder, mount.path):
                 sync_directory(directory)
-            self.expect(volume, folder.name, *(having(file=data) for data in contents))
+            states = [having(file=data) for data in contents]
+            if kind == "appended" and volume.name == "spread-cut":  # ext4 can keep a size that fills the last block
+                states.append(having(file=first + bytes(-len(first) % 4096)))
+            self.expect(volume, folder.name, *states)
         for kind, contents in cases.items():
             if tail := contents[-1][len(contents[0]):]:
                 write(mount / f"{prefix}-{kind}/file", tail, at=len(contents[0]))
@@ -267,7 +288,7 @@ class Writer(archives.Site):
             disk.sync()
         for volume in volumes:
             for folder in folders[volume]:
-                self.expect(volume, folder, self.notes["states"][volume.name][folder][-1])
+                self.expect(volume, folder, self.notes["states"][volume.name][folder][:2][-1])
             self.command("start", volume.name, "force")
         serve(self.nodes[:1], volumes)
 
