@@ -7,12 +7,13 @@ from e2e.atomic_renames_test import is_healed
 from lib import archives, bitrot, copies, fragments, quota
 from lib.case import needs, timeout
 from lib.shell import wait_for
-from lib.volume_check import assert_clean, check
+from lib.volume_check import assert_clean, check, listed
 
 
 class Upgraded(archives.Site):
     def __init__(self, box, archive):
         super().__init__(box, box.ours)
+        self.version = tuple(map(int, archive.name.split("-")[0].split(".")))
         self.unpack(archive)
         self.power_on()
         self.wait_for_pool()
@@ -40,7 +41,9 @@ class Upgraded(archives.Site):
             for folder, states in cases.items():
                 found = archives.state_of(mount / folder)
                 if matching := [state for state in states if archives.matches(found, state)]:
-                    states[:] = matching
+                    # 0.1.0 leaves no trace of a power loss, so nothing says that unsynced copies may differ.
+                    if self.version >= (0, 2) or not folder.startswith("recent-"):
+                        states[:] = matching
                 else:
                     wrong.append(f"{volume.name}/{folder} is {found} instead of one of {states}")
             mount.unmount()
@@ -63,6 +66,8 @@ class Upgraded(archives.Site):
         for volume in self.volumes:
             # A brick that has no record of a clean stop is verified by self-heal first.
             wait_for(f"the check of {volume.name}", lambda v=volume: check(v)["complete"], timeout_s=90, poll_s=1)
+            if self.version < (0, 3) and volume.name == "spread":  # its interrupted renames have no record
+                assert {kind for kind, _ in listed(check(volume, "repair", status=0))} == {"stale-linkto"}
             assert_clean(volume)
         for volume in self.redundant:
             info, mount = volume.info(), self.mount(volume)
