@@ -24,7 +24,11 @@ def grants(volume):
 def install(node, credential, name, owner=0):
     """Copies a credential to NAME.pem in the default directory. The node gets an /etc of its own for that."""
     if os.stat(node.file("/etc")).st_dev == os.stat("/etc").st_dev:
-        upper, work = (node.sandbox.local(f"{node.name}-etc.{part}") for part in ("upper", "work"))
+        # The scratch directory may be on an overlay itself, which cannot hold an upper layer.
+        layers = node.sandbox.local(f"{node.name}-etc")
+        upper, work = layers / "upper", layers / "work"
+        node.run(["mount", "-t", "tmpfs", "tmpfs", layers])
+        node.run(["install", "-d", "-m", "755", upper, work])
         node.run(["mount", "-t", "overlay", "-o", f"lowerdir=/etc,upperdir={upper},workdir={work}", "overlay", "/etc"])
     node.run(["install", "-D", "-m", "600", "-o", str(owner), credential, f"{DIRECTORY}/{name}.pem"])
 
