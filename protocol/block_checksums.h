@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "core/iobuf.h"
@@ -60,6 +61,21 @@ inline std::optional<std::uint32_t> of_block(int fd, std::uint64_t block,
 inline bool read_sums(int fd, std::uint64_t first_block, std::span<std::uint32_t> sums) {
   const std::span<std::byte> bytes = std::as_writable_bytes(sums);
   return read_fully(fd, bytes.data(), bytes.size(), first_block * sizeof(std::uint32_t)) >= 0;
+}
+
+inline Errno write_sums(int fd, std::uint64_t first_block, std::span<const std::uint32_t> sums) {
+  errno = ENOSPC;  // the cause of a short write
+  const auto offset = static_cast<off_t>(first_block * sizeof(std::uint32_t));
+  const ssize_t put = ::pwrite(fd, sums.data(), sums.size_bytes(), offset);
+  return std::cmp_equal(put, sums.size_bytes()) ? Errno::ok : last_errno();
+}
+
+/// The checksums of `data`, which begins with a block.
+inline Sums of_blocks(std::span<const std::byte> data) {
+  Sums sums;
+  for (std::size_t at = 0; at < data.size(); at += block_bytes)
+    sums.push_back(of(data.subspan(at, std::min<std::size_t>(block_bytes, data.size() - at))));
+  return sums;
 }
 
 /// Compares `data`, which was read from `fd` at `offset`, with `sums`, which begin with the block

@@ -77,6 +77,8 @@ class BrickGraph {
   // storage/posix does the work of features/bitrot-stub and of GlusterFS's two daemons.
   void set_bitrot(VolumeBlock& posix) {
     posix.set("ashlar.bitrot", "on");
+    if (geometry_of(volume_, brick_).type != VolumeType::distribute)
+      posix.set("ashlar.has-peers", "on");
     if (graph_.value("features.scrub") == "pause") posix.set("ashlar.scrub-paused", "on");
     graph_.copy_if_set(posix, "features.scrub-throttle", "ashlar.scrub-throttle");
     graph_.copy_if_set(posix, "features.scrub-freq", "ashlar.scrub-frequency");
@@ -88,11 +90,12 @@ class BrickGraph {
       block.set("changelog-dir", brick_.path + "/.glusterfs/changelogs");
       if (graph_.is_on("changelog.changelog"))
         block.set("ashlar.brick-count", std::to_string(volume_.bricks.size()));
-      block.set("changelog-notification", graph_.is_on("features.bitrot") ? "on" : "off");
+      block.set("changelog-notification", has_explicit_bitrot(volume_) ? "on" : "off");
     });
     layer("features/bitrot-stub", [&](VolumeBlock& block) {
       block.set("export", brick_.path);
-      block.set("bitrot", graph_.value("features.bitrot"));
+      const bool is_stored = volume_.options.contains("features.bitrot");
+      block.set("bitrot", is_stored ? graph_.value("features.bitrot") : "disable");
     });
   }
 

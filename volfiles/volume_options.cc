@@ -132,6 +132,10 @@ bool is_default(const VolumeOption& option, std::string_view value) {
   return value == usual || (is_on && is_on == parse_boolean(usual));
 }
 
+bool has_explicit_bitrot(const Volume& volume) {
+  return volume.options.contains("features.bitrot") && is_enabled(volume, "features.bitrot");
+}
+
 bool is_enabled(const Volume& volume, std::string_view key) {
   if (const std::optional<bool> value = parse_boolean(effective_value(volume, key))) return *value;
   const VolumeOption* option = find_exact(key);

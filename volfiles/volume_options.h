@@ -109,6 +109,10 @@ std::string effective_value(const Volume& volume, std::string_view key);
 /// As effective_value, for a switch; a value that is not a boolean counts as the default.
 bool is_enabled(const Volume& volume, std::string_view key);
 
+/// Whether an administrator has enabled bitrot detection. Checksums are on without that, but only
+/// then does the volume have the settings and the daemons of GlusterFS's bitrot detection.
+bool has_explicit_bitrot(const Volume& volume);
+
 /// Whether `value` is the option's default. An option without one counts as off.
 bool is_default(const VolumeOption& option, std::string_view value);
 

@@ -61,7 +61,7 @@ void Bitrot::check(Services&, const NodeFacts& facts, Findings& all) {
       findings.warning(coded("scrub-paused"),
                        fmt::format("the scrubber of brick {} is paused", brick.name),
                        "Run " + run("scrub resume"));
-    else if (found.is_renewing)
+    else if (found.is_renewing && found.is_overdue)
       findings.warning(coded("checksums-incomplete"),
                        fmt::format("brick {} is still computing checksums", brick.name),
                        "Wait, or run " + run("scrub-throttle aggressive"));
@@ -70,7 +70,7 @@ void Bitrot::check(Services&, const NodeFacts& facts, Findings& all) {
           coded("scrub-overdue"),
           fmt::format("the scrub of brick {} takes longer than its period", brick.name),
           "Run " + run("scrub-throttle normal"));
-    else if (found.unprotected_files > 0)
+    else if (found.unprotected_files > 0 && !found.is_renewing)
       findings.warning(coded("checksums-incomplete"),
                        fmt::format("{} files of brick {} have no checksums",
                                    found.unprotected_files, brick.name),

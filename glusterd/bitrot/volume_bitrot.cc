@@ -9,6 +9,7 @@
 #include "glusterd/bitrot/bitrot.h"
 #include "glusterd/state/apply.h"
 #include "glusterd/state/json_text.h"
+#include "glusterd/state/pool_version.h"
 #include "volfiles/volume_options.h"
 
 namespace ashlar::glusterd {
@@ -66,6 +67,13 @@ Outcome<Void> await_scrubbers(Services& services, const Volume& volume) {
 
 Outcome<std::string> configure_bitrot(Services& services, const Volume& before,
                                       const SetBitrot& command) {
+  if (command.verb == "enable" && has_explicit_bitrot(before))
+    return fmt::format("success bitrot enabled for volume {}", before.name);
+  // The previous release has bitrot detection off by default, and so would refuse the command.
+  if (const std::string older = peers_older_than(services.cluster.state(), pool_version_max);
+      !older.empty() && command.verb != "enable" && !has_explicit_bitrot(before))
+    return refuse(fmt::format("upgrade {} first, or run 'gluster volume bitrot {} enable' first",
+                              older, before.name));
   TRY(const ClusterState next, services.cluster.preview(command));
   const Volume after = next.find(before.name)->volume;
   TRY_VOID(services.graph_check.check_change(before, after));

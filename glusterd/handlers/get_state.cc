@@ -214,8 +214,7 @@ void add_volume(StateText& out, Services& services, const ClusterState& state,
 bool runs_bitrot(Services& services, const ClusterState& state) {
   for (const auto& [name, record] : state.volumes)
     for (const Brick& brick : services.bricks.local_bricks(record.volume))
-      if (is_enabled(record.volume, "features.bitrot") &&
-          services.bricks.facts_of(name, brick).is_online)
+      if (has_explicit_bitrot(record.volume) && services.bricks.facts_of(name, brick).is_online)
         return true;
   return false;
 }

@@ -89,7 +89,9 @@ Json self_heal_node(Services& services, const Volume& volume) {
 void add_bitrot_nodes(Services& services, const Volume& volume, const std::string& process,
                       Json& nodes) {
   const std::vector<Brick> bricks = services.bricks.local_bricks(volume);
-  if (!is_enabled(volume, "features.bitrot") || bricks.empty()) return;
+  const bool is_shown =
+      process.empty() ? has_explicit_bitrot(volume) : is_enabled(volume, "features.bitrot");
+  if (!is_shown || bricks.empty()) return;
   Bricks::Facts facts;
   for (const Brick& brick : bricks)
     if (!facts.is_online) facts = services.bricks.facts_of(volume.name, brick);

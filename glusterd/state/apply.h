@@ -72,7 +72,7 @@ bool drop_used_spares(ClusterState& state);
 /// errors  the change switches off an option that geo-replication needs
 Outcome<Void> check_georep_options(const VolumeRecord& before, const VolumeRecord& after);
 
-/// errors  the volume is not started, or bitrot is not as `must_be_on` says
+/// errors  the volume is not started, or bitrot is off in spite of `must_be_on`
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on);
 bool is_scrub_paused(const Volume& volume);
 

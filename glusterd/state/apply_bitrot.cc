@@ -64,9 +64,8 @@ bool is_scrub_paused(const Volume& volume) {
 Outcome<Void> check_bitrot(const Volume& volume, bool must_be_on) {
   if (volume.status != VolumeStatus::started)
     return refuse("Volume is stopped, start volume before executing bit rot command.");
-  if (is_enabled(volume, "features.bitrot") == must_be_on) return Void{};
-  return refuse(must_be_on ? fmt::format("Bitrot is not enabled on volume {}", volume.name)
-                           : "Bitrot is already enabled");
+  if (!must_be_on || is_enabled(volume, "features.bitrot")) return Void{};
+  return refuse(fmt::format("Bitrot is not enabled on volume {}", volume.name));
 }
 
 Outcome<Change> apply_command(ClusterState& state, const SetBitrot& command) {

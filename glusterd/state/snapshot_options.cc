@@ -45,7 +45,7 @@ bool follows_origin(const std::string& key) { return clone_value(key) == CloneVa
 
 std::map<std::string, std::string> reading_options(const ClusterState& state,
                                                    const Snapshot& snapshot) {
-  std::map<std::string, std::string> options;
+  std::map<std::string, std::string> options{{"features.bitrot", "off"}};
   for (const VolumeRecord& record :
        {recorded_origin(state, snapshot), current_origin(state, snapshot)}) {
     // A brick that starts without bitrot detection invalidates its checksums.

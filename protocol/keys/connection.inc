@@ -30,6 +30,10 @@ ASHLAR_KEY(handshake_keys, place, "ashlar.place", text, request, neutral)
 /// In a refusal, with the value 1: the two texts differ.
 ASHLAR_KEY(handshake_keys, is_misplaced, "ashlar.place", flag, reply, neutral)
 
+/// In the reply to SETVOLUME: the brick's time in nanoseconds. In a LOOKUP or a WRITE, with the
+/// value 1: asks for that time in the reply. See protocol/fops/server_clock.h.
+ASHLAR_KEY(handshake_keys, server_time, "ashlar.server-time", number, both, neutral)
+
 // How a client and a brick agree on checksums of RPC records. See docs/internals/wire-protocol.md.
 
 /// In the dictionary of SETVOLUME, with the value 1: the client accepts checksums. A brick that

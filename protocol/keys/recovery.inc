@@ -188,6 +188,14 @@ ASHLAR_KEY(bitrot, scrub_key, "ashlar.scrub", number, reply, neutral)
 /// In a Request or its reply: the encoded Damage, and the file that is meant.
 ASHLAR_KEY(bitrot, damage_key, "ashlar.damage", text, reply, neutral)
 ASHLAR_KEY(bitrot, gfid_key, "ashlar.damaged-gfid", gfid, request, writes)
+/// In the reply to a READ: the blocks that may be corrupt, as "FIRST END" on each line. The reader
+/// compares them with the other bricks. In the reply to Request::list_damage: an encoded Damage
+/// with the blocks and files that the self-heal daemon is to compare. In a LOOKUP: leave out
+/// the content unless the file's checksums are confirmed.
+ASHLAR_KEY(bitrot, unconfirmed_key, "ashlar.unconfirmed", text, both, neutral)
+/// In Request::confirm: a block number, and checksums as big-endian numbers of 4 bytes.
+ASHLAR_KEY(bitrot, first_key, "ashlar.confirmed-from", number, request, writes)
+ASHLAR_KEY(bitrot, sums_key, "ashlar.confirmed-sums", bytes, request, writes)
 
 // --- Two replicas: the thin arbiter and the lead -------------------------------------------------
 

@@ -24,7 +24,7 @@ ROOT = uuid.UUID(int=1)
 _LINKS_WITH_GFID2PATH = 500  # beyond that many names no more gfid2path xattrs are written
 _KNOWN = {"indices", "last-changes", "unlink", "landfill", "health_check", "leases", "journal", "changelogs",
           "quarantine"}
-_KNOWN |= {"quota", "quota.new", "salvage", "claimed", "former"}
+_KNOWN |= {"quota", "quota.new", "salvage", "claimed", "former", "checksums"}
 
 
 class BrickCheck:
@@ -156,7 +156,8 @@ class BrickCheck:
                 self._bad(entry.path, "unknown in .glusterfs")
         for entry in os.scandir(self.private / "unlink"):
             if entry.name not in ("journal-closed", "recent-complete", "quota-count", "name-records.0",
-                                  "name-records.1", "undo-slots", "recent-complete-2", "ashlar-lead"):
+                                  "name-records.1", "undo-slots", "recent-complete-2", "ashlar-lead",
+                                  "checksum-epochs"):
                 self._bad(entry.path, "an unlinked file is still held")
         for entry in os.scandir(self.private / "landfill"):
             self._bad(entry.path, "left in the landfill")

@@ -17,8 +17,8 @@ class Reader:
     def __init__(self, node, form, name="vol", has_checksums=False):
         words, bricks = FORMS[form]
         self.volume = Volume.create(node, name, form=words, bricks=bricks, options=UNCACHED)
-        if has_checksums:
-            node.gluster("volume", "bitrot", name, "enable")
+        if not has_checksums:
+            node.gluster("volume", "bitrot", name, "disable")
         self.mount = node.mount(node, name, "attribute-timeout=600")
         (self.mount / "f").write_bytes(b"".join(bytes([number % 256]) * BLOCK for number in range(BLOCKS)))
         self._descriptor = os.open(self.mount / "f", os.O_RDONLY | os.O_DIRECT)

@@ -20,6 +20,7 @@
 #include "tests/sim/lock_model.h"
 #include "tests/sim/process.h"
 #include "tests/sim/progress.h"
+#include "tests/sim/rot.h"
 #include "tests/sim/selection.h"
 #include "tests/sim/streams.h"
 #include "tests/sim/thin_arbiter.h"
@@ -150,6 +151,7 @@ class Cluster {
   Progress progress;
   JournalCheck journal;
   LockModel lock_model;
+  Rot rot;
   /// Is called before a process sends a change to a brick. It must not suspend.
   std::function<void(Process&, std::size_t brick)> on_change;
   /// As on_change, but it may hold the request back. It also sees the locks that change a counter,

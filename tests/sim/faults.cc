@@ -19,6 +19,33 @@ void Faults::begin(std::size_t count, std::uint64_t spacing) {
   cluster_.are_renames_split = reached_by_renames_.has_value();
   left_ = count;
   plan(spacing);
+  if (cluster_.shape().has_rot) plan_rot();
+}
+
+/// Strikes again and again, a few operations apart.
+void Faults::plan_rot() {
+  constexpr std::uint64_t operations_max = 12, switches_max = 500;
+  RandomStream& random = cluster_.streams().rot;
+  const std::uint64_t operations = 1 + random.below(operations_max);
+  cluster_.progress.spawn_after(operations, 1 + random.below(switches_max), [self = self_] {
+    if (Faults* faults = *self; faults && !faults->is_over_) {
+      faults->plan_rot();
+      ++faults->under_way_;
+      faults->rot();
+      --faults->under_way_;
+      faults->changed_.notify_all();
+    }
+  });
+}
+
+/// A disk that changes bytes counts as one of those that fail.
+void Faults::rot() {
+  std::optional<std::size_t> member;
+  if (cluster_.shape().guarantee == Guarantee::redundancy) {
+    member = 0;
+    while (!disks_->includes(*member)) ++*member;
+  }
+  cluster_.rot.strike(cluster_, cluster_.streams().rot, member);
 }
 
 void Faults::plan(std::uint64_t spacing) {
@@ -59,7 +86,9 @@ void Faults::run(const std::string& name, RandomStream& random, const Target& ta
   if (!cluster_.selection().admits(name)) return;
   reached("a fault occurs");
   ++under_way_;
+  if (cluster_.shape().has_rot) rot();
   strike(random, target);
+  if (cluster_.shape().has_rot) rot();
   --under_way_;
   changed_.notify_all();
 }

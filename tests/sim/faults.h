@@ -68,6 +68,8 @@ class Faults {
 
   // Each fault has its own random stream, because faults overlap.
   void plan(std::uint64_t spacing);
+  void plan_rot();
+  void rot();
   void aim(Process& process, std::size_t brick);
   void aim_at_name(const NameChange& change);
   void pause_without_locks(const NameChange& change);

@@ -102,6 +102,23 @@ void FileSystem::set_errors(const Errors& errors) {
   for (auto& [ino, file] : files_) file.bad_offset.reset();
 }
 
+void FileSystem::replace_silently(const std::string& path, std::size_t offset,
+                                  const std::string& bytes) {
+  const OwnCalls own;
+  File& file = *file_at(path);
+  const std::string before = content_of(file.fd).substr(offset, bytes.size());
+  const auto replace_in = [&](std::string& data) {
+    if (offset < data.size() && data.compare(offset, bytes.size(), before) == 0)
+      data.replace(offset, bytes.size(), bytes);
+  };
+  replace_in(file.durable);
+  const ino_t ino = stat_of(file.fd).st_ino;
+  if (committed_ && committed_->nodes.contains(ino)) replace_in(committed_->nodes[ino].data);
+  check(std::cmp_equal(::pwrite(file.fd, bytes.data(), bytes.size(), static_cast<off_t>(offset)),
+                       bytes.size()),
+        "a file on a brick can be written");
+}
+
 ssize_t FileSystem::before_read(int fd, std::size_t offset, std::size_t size) {
   const auto all = static_cast<ssize_t>(size);
   if (errors_.fails_in_background) perhaps_fail_in_background(fd);
@@ -318,12 +335,25 @@ void FileSystem::restore(const TreeImage& image) {
   forget_files();
   committed_.reset();
   image.write_to(brick_);
+  std::map<ino_t, ino_t> new_numbers;
   for (const auto& [name, ino] : image.names) {
     const TreeImage::Node& node = image.nodes.at(ino);
     if (!S_ISREG(node.st.st_mode)) continue;
     File& file = *file_at(brick_ + name);
     file.durable = node.data;
     file.needs_commit = false;
+    new_numbers[ino] = stat_of(file.fd).st_ino;
+  }
+  // A checksum file begins with the inode number of its file, which a real disk would have kept.
+  for (const auto& [name, ino] : image.names) {
+    const std::string& data = image.nodes.at(ino).data;
+    ino_t number = 0;
+    if (!name.starts_with("/.glusterfs/checksums/") ||
+        data.copy(reinterpret_cast<char*>(&number), sizeof number) != sizeof number ||
+        !new_numbers.contains(number))
+      continue;
+    replace_silently(brick_ + name, 0,
+                     {reinterpret_cast<const char*>(&new_numbers[number]), sizeof number});
   }
 }
 

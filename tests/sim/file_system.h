@@ -55,6 +55,8 @@ class FileSystem {
   bool is_brick_killed = false;
   /// So many calls of syncfs fail next, because of a file that does not belong to the brick.
   unsigned foreign_errors = 0;
+  /// Changes bytes of a file in the cache, and on the disk if that has the same ones.
+  void replace_silently(const std::string& path, std::size_t offset, const std::string& bytes);
   /// Makes everything durable without the brick's knowledge, as the kernel does in the background.
   void write_back();
   /// Decides what survives. Later system calls have no effect on it.

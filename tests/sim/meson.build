@@ -13,7 +13,7 @@ sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'durability_history.cc', 'faults.cc',
   'lister.cc', 'old_files.cc', 'lock_model.cc', 'lock_users.cc',
   'model.cc', 'model_history.cc', 'name_race.cc', 'operator.cc', 'quota_audit.cc', 'racers.cc',
-  'run.cc', 'session.cc', 'surviving_writers.cc',
+  'rot.cc', 'run.cc', 'session.cc', 'surviving_writers.cc',
   'synced_file.cc', 'syncing_worker.cc', 'volume_checker.cc', 'worker.cc', 'worker_clones.cc',
   'worker_delegations.cc', 'worker_files.cc', 'worker_streams.cc', 'idle_writer.cc', 'deleted_files.cc',
   '../../xlators/performance/write-behind/write_queue.cc',
@@ -27,7 +27,7 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])
 test('cluster-sim-drawn', cluster_sim, timeout: 300,
-  args: ['--seeds', '1-22', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
+  args: ['--seeds', '1-12', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
     '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
 test('cluster-sim-outages', cluster_sim, timeout: 300,
@@ -57,6 +57,10 @@ test('cluster-sim-writers', cluster_sim, timeout: 300,
     '--expect', 'a writer learns of a power loss from a write or a close', '--expect', 'server: an idle brick takes a checkpoint',
     '--expect', 'client: the checkpoints of other bricks hide a loss', '--expect', 'front: all changes of a client are on the disks',
     '--expect', 'a program appends to a full volume'])
+foreach layout, mark : {'replica3': 'a scrub repairs changed bytes', 'disperse3+redundancy': 'a disk changes the bytes of a file'}
+  test('cluster-sim-rot-' + layout.split('+')[0], cluster_sim, timeout: 300,
+    args: ['--volume', layout + ',defaults,rot', '--seeds', '1-2', '--expect', mark])
+endforeach
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3+outages,kills,full,user-xattrs', '--seeds', '1-2', '--expect', 'a gfid is stored in the user form'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,
@@ -71,7 +75,7 @@ foreach layout, mark : {'replica3,shard': 'replicate heal: a deleted open file g
       '--expect', 'a deleted file stays open through a reset of all connections'])
 endforeach
 if is_sanitized
-  test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '23-120'], suite: 'long', timeout: 3600)
+  test('cluster-sim-long-drawn', cluster_sim, args: ['--seeds', '13-120'], suite: 'long', timeout: 3600)
 endif
 test('cluster-sim-sweep', find_program('python3'), args: [files('sweep_test.py'), cluster_sim], timeout: 300)
 test('cluster-sim-campaign', find_program('python3'), args: files('campaign_test.py'))

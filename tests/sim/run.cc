@@ -78,9 +78,13 @@ bool settle(Cluster& cluster, int timers) {
   for (Nanos pause = 5s; cluster.lane().now() - began < timers * (timeout + 1min) + 1min;
        pause = std::min<Nanos>(pause + pause / 2, 100s)) {
     this_fiber::sleep_for(pause);
-    if (is_heal_due(cluster)) continue;
+    if (is_heal_due(cluster)) {
+      if (cluster.lane().now() - began > 30s) cluster.rot.restore_lost_bytes(cluster);
+      continue;
+    }
     if (timeout > 1min && cluster.lane().now() - began > timeout / 2)
       reached("heal has waited for its timer");
+    cluster.rot.repair(cluster);
     cluster.may_be_behind = false;
     return true;
   }

@@ -71,7 +71,7 @@ constexpr std::array features = {
     Feature{"bin", &Shape::has_bin, 15},
     Feature{"journal", &Shape::has_journal, 15,
             [](const Shape& shape) { return !has_outages(shape); }},
-    Feature{"bitrot", &Shape::has_bitrot, 25},
+    Feature{"bitrot", &Shape::has_bitrot, 75},
     Feature{"links", &Shape::has_links, 50},
     Feature{"clone", &Shape::has_clones, 20,
             [](const Shape& shape) { return !shape.is_striped && !has_outages(shape); }},
@@ -129,6 +129,11 @@ constexpr std::array features = {
             [](const Shape& shape) { return shape.guarantee == Guarantee::durability; }},
     Feature{"batteries", &Shape::has_batteries, 40, has_outages},
     Feature{"emptied", &Shape::has_emptied_bricks, 25, has_outages},
+    Feature{"rot", &Shape::has_rot, 0,
+            [](const Shape& shape) {
+              return (shape.has_bitrot || shape.has_default_options) && shape.has_redundancy() &&
+                     !has_outages(shape);
+            }},
 };
 
 std::unexpected<Error> bad_name(std::string text) {

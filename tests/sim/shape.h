@@ -52,9 +52,9 @@ struct Shape {
   bool has_trash = false;    ///< Bricks keep deleted and truncated files in the trash.
   bool has_quota = false;    ///< Bricks account for usage. There are no limits.
   bool has_journal = false;  ///< Bricks keep the change journal, and a reader follows it.
-  bool has_bitrot = false;
-  bool has_streams = false;    ///< Writes that extend a file are pipelined, and all are relayed.
-  bool is_non_atomic = false;  ///< debug.name-records is off.
+  bool has_bitrot = false;   ///< Otherwise checksums are off, unless the options are the defaults.
+  bool has_streams = false;  ///< Writes that extend a file are pipelined, and all are relayed.
+  bool is_non_atomic = false;      ///< debug.name-records is off.
   bool needs_first_brick = false;  ///< Two replicas have cluster.quorum-type auto.
   /// The bricks store their xattrs in the user form, and applications make no symbolic links.
   bool has_user_xattrs = false;
@@ -87,6 +87,7 @@ struct Shape {
   /// Power fails right after a sync, when a step that depends on the sync has just begun.
   bool fails_after_sync = false;
   bool dies_within_fops = false;  ///< Bricks also die between two system calls.
+  bool has_rot = false;           ///< Disks change the bytes of files, and report no error.
   bool lacks_space = false;       ///< System calls that add names, xattrs or data get ENOSPC.
 
   // What happens besides power losses, with the guarantee `outages`.

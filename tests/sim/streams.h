@@ -38,6 +38,7 @@ class Streams {
   RandomStream races = source_.fork();   ///< The operations of racing applications and the lister.
   RandomStream locks = source_.fork();   ///< The phase of lock_users.h.
   RandomStream delays = source_.fork();  ///< Pauses, slow links and slow disks.
+  RandomStream rot = source_.fork();     ///< When and where disks change bytes.
 };
 
 }  // namespace ashlar::sim

@@ -1,6 +1,7 @@
 #include "tests/sim/volume.h"
 
 #include <algorithm>
+#include <array>
 
 #include "client/volfile_source.h"
 #include "core/check.h"
@@ -54,6 +55,10 @@ Volume::Volume(const Shape& shape, RandomStream random, std::string site)
   if (shape_.has_user_xattrs) definition_.xattr_form = XattrForm::user;
   set_creation_options(definition_);
   set_features();
+  // Larger files have several checksums, and the largest ones a file for them.
+  if (shape_.has_rot)
+    block_bytes_ = std::array<std::size_t, 3>{
+        512, 4096, shape_.has_clones ? 16'384U : 18'432U}[random_.below(3)];
   if (shape_.has_default_options) {
     if (shape_.is_sharded) block_bytes_ = shard_bytes;
     if (shape_.is_striped) block_bytes_ = chunk_bytes;
@@ -88,7 +93,7 @@ void Volume::set_features() {
   if (shape_.has_bin) options["features.recycle-days"] = "1";
   if (shape_.has_trash) options["features.trash"] = "on";
   if (shape_.has_journal) options["changelog.changelog"] = "on";
-  if (shape_.has_bitrot) options["features.bitrot"] = "on";
+  if (!shape_.has_bitrot && !shape_.has_default_options) options["features.bitrot"] = "off";
   if (shape_.has_quota) {
     options["features.quota"] = "on";
     definition_.quota_version = 1;

@@ -289,7 +289,8 @@ TEST(Store, TheVolfilesAreThoseThatGlusterFSWrites) {
       ASSERT_NE(ours, files.end()) << entry.path();
       std::string text = with_open_defaults(ours->second);
       for (const char* own : {"    option ashlar.generation ", "    option ashlar.place ",
-                              "    option ashlar.replicas ", "    option ashlar.brick-id "})
+                              "    option ashlar.replicas ", "    option ashlar.brick-id ",
+                              "    option ashlar.bitrot ", "    option ashlar.has-peers "})
         for (std::size_t at = 0; (at = text.find(own)) != text.npos;)
           text.erase(at, text.find('\n', at) + 1 - at);
       EXPECT_EQ(text, text_of(entry.path())) << entry.path();

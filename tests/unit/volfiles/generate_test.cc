@@ -151,11 +151,11 @@ TEST_P(GeneratedVolfile, EqualsTheRecordedOne) {
   recorded::restore_open_defaults(*generated, volume);
   for (VolumeBlock& block : generated->volumes)
     std::erase_if(block.options, [](const auto& option) {
-      return option.key == "ashlar.bitrot" || option.key == "ashlar.relay-peers" ||
-             option.key == "ashlar.generation" || option.key == "ashlar.replicas" ||
-             option.key == "ashlar.place" || option.key == "ashlar.lead" ||
-             option.key == "ashlar.brick-id" || option.key == "ashlar.pair-id" ||
-             option.key.starts_with("ashlar.partner");
+      return option.key == "ashlar.bitrot" || option.key == "ashlar.has-peers" ||
+             option.key == "ashlar.relay-peers" || option.key == "ashlar.generation" ||
+             option.key == "ashlar.replicas" || option.key == "ashlar.place" ||
+             option.key == "ashlar.lead" || option.key == "ashlar.brick-id" ||
+             option.key == "ashlar.pair-id" || option.key.starts_with("ashlar.partner");
     });
   std::string text = recorded::volfile_text(recorded::folder() / GetParam().recording->kind.folder /
                                             GetParam().file);

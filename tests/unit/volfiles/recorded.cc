@@ -43,7 +43,9 @@ void restore_open_defaults(Volfile& volfile, const Volume& volume) {
   for (VolumeBlock& block : volfile.volumes) {
     std::erase_if(block.options, [&](const VolfileOption& option) {
       return (option.key == "rpc-auth-allow-insecure" && is_default("server.allow-insecure")) ||
-             (option.key == "client-bind-insecure" && is_default("client.bind-insecure"));
+             (option.key == "client-bind-insecure" && is_default("client.bind-insecure")) ||
+             ((option.key == "ashlar.bitrot" || option.key == "ashlar.has-peers") &&
+              is_default("features.bitrot"));
     });
     for (VolfileOption& option : block.options)
       if (option.key.starts_with("auth.addr.") && option.value == "pool") option.value = "*";

@@ -27,8 +27,8 @@ std::vector<std::string> command(const std::filesystem::path& file);
 /// `volfile` with each block's options sorted: their order has no meaning.
 Volfile sorted(Volfile volfile);
 
-/// Replaces our defaults for access by those of GlusterFS, which admit every host and every port.
-/// An option that `volume` stores is left as it is.
+/// Replaces our defaults for access by those of GlusterFS, which admit every host and every port,
+/// and switches the checksums off. An option that `volume` stores is left as it is.
 void restore_open_defaults(Volfile& volfile, const Volume& volume);
 
 /// What a test expects of a recorded volume; its bricks are /bricks/NAME/b1… on host "solo".

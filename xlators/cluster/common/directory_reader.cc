@@ -2,6 +2,8 @@
 #include "xlators/cluster/common/directory_reader.h"
 
 #include <algorithm>
+#include <map>
+#include <ranges>
 #include <span>
 #include <tuple>
 #include <unordered_set>
@@ -11,6 +13,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/attached_acquire.h"
+#include "protocol/cluster/listings.h"
 #include "protocol/recovery/requests.h"
 #include "xlators/cluster/common/listing.h"
 
@@ -114,13 +117,17 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   TRY(ChildSet good, good_listings(call, directory));
   std::optional<listing_keys::Digest> digest = digest_for(must_agree);
   // Otherwise two directories, listed from different bricks, could both show a moved file.
-  if (const ChildSet rivals = rival_listings(*directory, good); !must_agree && !rivals.empty()) {
+  const ChildSet rivals = rival_listings(*directory, good);
+  const bool is_in_doubt = !must_agree && !rivals.empty();
+  if (is_in_doubt) {
     digest = listing_keys::Digest::names;
     good |= rivals & group_.up();
   }
   if (!digest) return restart_listing(call, op, {});
   // Comparing the whole directory for each window would cost more than one listing of it.
-  if (op.xdata.contains(sorted_window::from)) return Readdir::Reply{.at_end = true};
+  if (op.xdata.contains(sorted_window::from))
+    return is_in_doubt || must_agree ? Readdir::Reply{.at_end = true}
+                                     : list_window(call, op, good - never_listed());
   Call own = caller_flags::for_housekeeping({.pid = call.pid, .priority = call.priority});
   bool are_alike = true;
   Nursery beside;
@@ -134,9 +141,43 @@ Result<Readdir::Reply> DirectoryReader::begin_listing(Call& call, const F& op) {
   // Heal may have failed, so a child that lacked no name is preferred.
   TRY(good, good_listings(call, directory));
   OpenFd* open = group_.open_fd(*op.fd);
+  // In a busy directory, the children differ by the changes that are under way.
+  if (open && !open->listed.empty() && !is_in_doubt && !found.has_surplus &&
+      (good - found.incomplete).contains(open->listed.front().child))
+    return reply;
   if (open) open->listed.clear();
   const bool has_choice = open && !(good - found.incomplete).empty();
   return restart_listing(call, op, has_choice ? found.incomplete : ChildSet());
+}
+
+/// Adds the names of a second child to a window, because one child may have lost a name. The caller
+/// looks each name up, which heals it. cost  1 round trip. Suspends.
+template <class F>
+Result<Readdir::Reply> DirectoryReader::list_window(Call& call, const F& op, ChildSet good) {
+  const InodePtr directory = op.fd->inode();
+  const ChildSet others =
+      good.empty() ? good : good - ChildSet::of(choose_listing(good, *directory));
+  Result<Readdir::Reply> second = fail(Errno::notconn);
+  Nursery beside;
+  if (!others.empty())
+    beside.spawn([&, own = call] mutable { second = group_.wind(others.front(), own, F(op)); });
+  Result<Readdir::Reply> reply = restart_listing(call, op, {});
+  beside.join();
+  const auto last = reply ? reply->xdata.get_bytes(sorted_window::last) : std::nullopt;
+  // A child that fails leaves the listing to the other, as one that is down does.
+  const auto second_last = second ? second->xdata.get_bytes(sorted_window::last) : std::nullopt;
+  if (!last || !second_last) return reply;
+  const bool is_shorter = !second_last->empty() && (last->empty() || *second_last < *last);
+  const std::string end(is_shorter ? *second_last : *last);
+  std::map<std::string, DirEntry> entries;  // by sort key
+  check_listing(*directory, call, others.front(), second->entries, false);
+  for (std::vector<DirEntry>* some : {&reply->entries, &second->entries})
+    for (DirEntry& entry : *some)
+      if (std::string key = sorted_window::sort_key(entry); end.empty() || key <= end)
+        entries.try_emplace(std::move(key), std::move(entry));
+  reply->entries = entries | std::views::values | std::ranges::to<std::vector>();
+  reply->xdata.set_bytes(sorted_window::last, end);
+  return reply;
 }
 
 /// One child and its witnesses get the READDIRP, and the others a READDIR. Each request carries the
@@ -257,7 +298,10 @@ Result<DirectoryReader::Disagreement> DirectoryReader::resolve_differences(
     Lookup look{.loc = Loc::of(directory, entry.name)};
     if (!entry.lacking.empty()) heal_listed_name(own, look.loc);
     const Result<Lookup::Reply> reply = group_.xlator().fop(own, look);
-    if (!reply && reply.error() == Errno::noent) return Void{};
+    if (!reply && reply.error() == Errno::noent) {
+      found.has_surplus = true;
+      return Void{};
+    }
     found.is_confirmed = true;
     found.incomplete |= entry.lacking;
     return Void{};

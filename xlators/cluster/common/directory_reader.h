@@ -73,12 +73,15 @@ class DirectoryReader {
  private:
   /// What a comparison of the listings has found, before the names were healed.
   struct Disagreement {
+    bool has_surplus = false;  ///< A child has listed a name that is gone.
     bool is_confirmed = false;
     ChildSet incomplete;  ///< The children that lacked an existing name.
   };
 
   template <class F>
   Result<Readdir::Reply> begin_listing(Call& call, const F& op);
+  template <class F>
+  Result<Readdir::Reply> list_window(Call& call, const F& op, ChildSet good);
   Result<Readdir::Reply> acquire_and_list(Call& call, Readdirp op);
   Result<ChildSet> find_sources(const Answers<Readdir>& answers, const Answers<Lookup>& copies,
                                 ChildSet good) const;

@@ -11,10 +11,13 @@ inline constexpr std::uint64_t compare_bytes_max = 1 << 20;
 struct Comparison {
   ChildSet right;                ///< The fragments that are consistent with each other.
   std::vector<IoBuf> fragments;  ///< The correct content for each compared child.
+  /// For each child, the blocks that are unconfirmed and wrong.
+  std::vector<std::vector<std::uint64_t>> outvoted = {};
 };
 
 /// Reads a range of the fragments of `children`, and checks them against each other by the code.
-/// Where they differ, the verified bricks are right if they are enough. Otherwise one fragment is
+/// Where they differ, the fragments that match their checksums are right if they are enough, and of
+/// these the ones on verified bricks. Otherwise one fragment is
 /// wrong if all others, more than are needed, fit together. As many fragments as are needed always
 /// fit. offset, bytes  in the fragments; multiples of a chunk.
 /// cost  1 round trip. Suspends.

@@ -31,7 +31,6 @@ bool all_show(const Answers<Lookup>& answers, ChildSet children, const Lookup::R
 /// name.
 HeldLockPtr Disperse::directory_lock(const Loc& loc) {
   if (!loc.is_named()) return {};
-  if (group_.options().has_checksums) return {};  // one brick may have lost the name
   HeldLockPtr held = locks_.present(*loc.parent);
   if (!held || !held->is_complete() || held->has_doubt()) return {};
   const LocalOrder& names = good_bricks_.state(*loc.parent).names;
@@ -58,9 +57,11 @@ bool Disperse::may_use_subset(const Call& call, const Lookup& op) {
 std::optional<Result<Lookup::Reply>> Disperse::lookup_on_subset(Call& call, const Lookup& op) {
   const bool expects_name = finds_names_ || !op.loc.is_named();
   const bool wants_content = expects_name && content_limit(op) > 0;
+  // One brick may have lost the name.
+  const std::size_t for_absence = group_.options().has_checksums ? 2 : 1;
   const std::size_t count = wants_content  ? group_.needed()
                             : expects_name ? group_.enough_to_agree()
-                                           : 1;
+                                           : for_absence;
   const std::uint64_t asked_at = good_bricks_.epoch();
   const HeldLockPtr held = directory_lock(op.loc);
   const ChildSet asked =

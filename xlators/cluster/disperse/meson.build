@@ -18,13 +18,13 @@ disperse_sources = files(
   'group_commit.cc', 'heal/name_recovery.cc',
   'locks.cc', 'lookup.cc', 'lookup_subset.cc', 'names.cc', 'put.cc', 'space.cc', 'stripe_io.cc', 'xattrs.cc',
   'heal/commands.cc', 'heal/data.cc', 'heal/deleted.cc', 'heal/sparse_write.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
-  'heal/name.cc', 'heal/name_decision.cc', 'heal/small_file.cc', 'heal/verify.cc',
+  'heal/name.cc', 'heal/name_decision.cc', 'heal/small_file.cc', 'heal/unconfirmed.cc', 'heal/verify.cc',
   'transaction/held_lock.cc', 'transaction/late_blame.cc', 'transaction/lock_policy.cc', 'transaction/recovery.cc', 'transaction/sync.cc',
   'copy_range.cc', 'transaction/align_versions.cc',
 )
 disperse_lib = static_library('disperse', disperse_sources, 'module.cc',
   link_with: [cluster_common_lib, disperse_codec_lib],
-  dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
+  dependencies: [rpc_dep, isal_dep], cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
 shared_module('disperse', link_whole: disperse_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'cluster')

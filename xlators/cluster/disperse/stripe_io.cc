@@ -9,10 +9,12 @@
 #include "core/check.h"
 #include "core/runtime/invariant.h"
 #include "core/runtime/reached.h"
+#include "protocol/bitrot.h"
 #include "protocol/encoding/zeros.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/disperse/agreement.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
+#include "xlators/cluster/disperse/compare.h"
 
 namespace ashlar::disperse {
 namespace {
@@ -70,6 +72,20 @@ Answers<Read> StripeIo::read_fragments(Call& call, HeldLock& held, const Read& o
   return group_.wind_all(asked, call, op);
 }
 
+/// Checks the range of `op` on all members, because some of the fragments `read` are unconfirmed.
+/// cost  1 round trip; 1 more for each brick that disconnects meanwhile. Suspends.
+Result<Comparison> StripeIo::compare_members(Call& call, HeldLock& held, const Read& op,
+                                             ChildSet read) {
+  for (;;) {
+    const ChildSet others = (held.members() & group_.up()) - read;
+    Result<Comparison> compared =
+        compare_fragments(group_, call, op.fd, read | others, op.offset, op.size);
+    if (!compared && compared.error() == Errno::inval)
+      return group_.raise(Errno::io, compared.error().detail);
+    if (compared || (held.members() & group_.up()).contains(others)) return compared;
+  }
+}
+
 Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const FdPtr& fd,
                                             std::uint64_t begin, std::uint64_t end,
                                             HedgedReads* hedges) {
@@ -79,6 +95,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       .fd = fd, .offset = group_.in_fragment(begin), .size = static_cast<std::uint32_t>(bytes)};
   std::vector<Payload> fragments(group_.size());
   ChildSet tried, good;
+  bool is_confirmed = true;
   ReadResult got;
   Error last(Errno::notconn);
   while (!group_.is_enough(good)) {
@@ -108,6 +125,7 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
       if (good.empty()) got.stat = reply.stat;
       if (owner_and_mode(got.stat) != owner_and_mode(reply.stat)) got.is_disputed = true;
       fragments[child] = reply.data;
+      is_confirmed = is_confirmed && !reply.xdata.contains(bitrot::unconfirmed_key);
       good.add(child);
     }
   }
@@ -115,6 +133,10 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
   check(good.size() == group_.needed(), "data is decoded from exactly as many fragments as needed");
   invariant((good & held.damaged()).empty(),
             "a fragment is decoded only if its brick vouches for it");
+  if (!is_confirmed) {
+    TRY(const Comparison compared, compare_members(call, held, op, good));
+    for (const std::size_t child : good) fragments[child] = Payload(compared.fragments[child]);
+  }
   got.data = decode_payloads(group_.codec(), fragments, good, call.priority);
   return got;
 }

@@ -6,6 +6,7 @@
 
 #include "protocol/disperse/write_ranges.h"
 #include "xlators/cluster/common/hedged_reads.h"
+#include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/transaction/held_lock.h"
 
 namespace ashlar::disperse {
@@ -98,6 +99,7 @@ class StripeIo {
                                  const Extras& extras, Attempt& attempt);
   Answers<Read> read_fragments(Call& call, HeldLock& held, const Read& op, ChildSet left,
                                std::size_t count, HedgedReads* hedges);
+  Result<Comparison> compare_members(Call& call, HeldLock& held, const Read& op, ChildSet read);
   Result<IoBuf> stripe(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset);
   Result<Payload> whole_stripes(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t offset,
                                 const Payload& data, std::vector<HeldLock::Stripe>& partial);

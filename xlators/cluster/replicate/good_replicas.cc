@@ -84,6 +84,11 @@ Readable assess(const ReplicaStates& seen, ChildSet arbiters) {
   for (const std::size_t child : readable.data)
     if (seen[child]->stat.is_regular() && seen[child]->stat.size != size_max)
       readable.data.remove(child);
+  if (!is_dir && !readable.has_unverified && !readable.data.empty() && has_dirty(witnesses, data)) {
+    const ChildSet absent = seen[readable.data.front()]->down - answered(seen) - arbiters;
+    const ChildSet rivals = readable.data | (absent - accused(witnesses, data));
+    if (rivals.size() > 1) readable.rivals = rivals;
+  }
   return readable;
 }
 
@@ -137,6 +142,7 @@ void GoodReplicas::doubt(Inode& inode, const Readable& readable) {
   if (!is_whole(readable)) outdate_hints();
   InodeState* known = find_state(inode);
   if (known && readable.has_dirty_attributes) known->readable.has_dirty_attributes = true;
+  if (known) known->readable.rivals |= readable.rivals;
   if (known && !(readable.data.contains(known->readable.data) &&
                  readable.metadata.contains(known->readable.metadata)))
     known->generation = 0;
@@ -146,6 +152,7 @@ bool GoodReplicas::trust_all(Inode& inode, Nanos end) {
   const ChildSet replicas = group_.all() - group_.arbiters();
   const Readable all{.data = replicas, .metadata = replicas};
   InodeState& known = state(inode);
+  known.readable.rivals = {};  // a brick would have reported an interrupted write
   if (is_known(known) && known.readable != all) return false;
   if (is_known(known) && known.known_until == never) return true;
   known.readable = all;

@@ -38,6 +38,9 @@ struct Readable {
   ChildSet with_names_in_doubt = {};  ///< See with_names_in_doubt().
   /// A replica without blame is dirty for metadata, see Replicate::settle_attributes().
   bool has_dirty_attributes = false;
+  /// If a write is under way or was interrupted: the replicas that heal could choose, including
+  /// those that are down. Empty if there is only one. See Replicate::settle_data().
+  ChildSet rivals = {};
   ChildSet stale_arbiters = {};  ///< An arbiter that has not shown the object, or is blamed.
   ChildSet of(ChangeType type) const { return type == ChangeType::metadata ? metadata : data; }
   friend bool operator==(const Readable&, const Readable&) = default;
@@ -60,6 +63,7 @@ struct InodeState final : Slot {
   std::uint32_t generation = 0;
   Nanos known_until = never;  ///< The expiry, if only one child was asked.
   Nanos checked_at{0};        ///< When the children last confirmed `readable`.
+  Nanos settles_after{0};     ///< Replicate::settle_data() has failed, and pauses until then.
   bool is_doubted = false;    ///< Something has put the last assessment in doubt.
   Nanos posix_locked_at{0};   ///< When a granted POSIX lock last did so.
   /// Set by replica.split-brain-choice: the child to read from despite a split brain.

@@ -586,7 +586,8 @@ Result<Lookup::Reply> Replicate::reply_from(const Answers<Lookup>& answers,
     reply.stat.nlink = seen[with_names.front()]->stat.nlink;
   const auto content = reply.xdata.get_bytes(keys::content);
   const bool is_partial = content && content->size() != reply.stat.size;
-  if (is_partial || !readable.data.contains(chosen) ||
+  const bool is_unsettled = !readable.rivals.empty() && !pending_heal_.empty();
+  if (is_partial || is_unsettled || !readable.data.contains(chosen) ||
       readable.data != answered(seen) - group_.arbiters())
     reply.xdata.erase(keys::content);
   for (const std::string& counter : group_.names().pending) reply.xdata.erase(counter);

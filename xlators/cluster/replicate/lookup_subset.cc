@@ -5,6 +5,7 @@
 // second anyway, as the kernel does, and those that look up an absent name while this client has
 // locked the whole directory. After several such misses the client lists the directory, and answers
 // further misses itself.
+#include "xlators/cluster/common/listing.h"
 #include "xlators/cluster/common/read_key.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -50,7 +51,6 @@ void Replicate::record_index_state(const Answers<Lookup>& answers, const Session
 HeldLockPtr Replicate::directory_lock(const Loc& loc) const {
   // A brick that has just replaced another has an empty root.
   if (!loc.is_named() || loc.parent->is_root()) return {};
-  if (group_.options().has_checksums) return {};  // one brick may have lost the name
   HeldLockPtr held = locks_.find_open(*loc.parent, ChangeType::entry);
   if (!held || held->members() != group_.all() || clean_at_ <= held->began_at()) return {};
   return held;
@@ -76,7 +76,7 @@ bool Replicate::may_use_subset(const Call& call, const Lookup& op) const {
 }
 
 /// Lists the directory, so that further names are known to be absent without asking.
-/// cost  2 round trips. Suspends.
+/// cost  2 round trips; 3 with checksums. Suspends.
 void Replicate::learn_names(Call& call, HeldLock& held, std::size_t child) {
   constexpr std::uint32_t bytes_max = 131072;
   const auto opened = group_.wind(child, call, Opendir{.loc = Loc::of(held.inode())});
@@ -84,6 +84,10 @@ void Replicate::learn_names(Call& call, HeldLock& held, std::size_t child) {
   Readdir list{.fd = opened->fd, .size = bytes_max};
   const auto listed = group_.wind_opened(child, call, list);
   if (!listed || !listed->at_end) return held.known_names.give_up();
+  if (group_.options().has_checksums &&
+      !have_same_digest(group_, call, held.inode(), group_.all() - group_.arbiters(),
+                        listing_keys::Digest::names))
+    return held.known_names.give_up();
   held.known_names.complete(listed->entries);
 }
 
@@ -97,11 +101,17 @@ std::optional<Result<Lookup::Reply>> Replicate::lookup_on_subset(Call& call, con
   if (held && held->known_names.lack(op.loc.name)) return raise(Errno::noent);
   const std::size_t child =
       replicas_.choose(hedges_.prefer_fast_for_content(replicas, 1), read_key(op.loc), false);
+  // One brick may have lost the name, so with checksums only all of them show that it is absent.
+  const bool trusts_miss = !group_.options().has_checksums;
+  if (held && !trusts_miss && !finds_names_) {
+    if (held->known_names.count_miss()) learn_names(call, *held, child);
+    return {};
+  }
   Result<Lookup::Reply> reply = hedges_.look_up(child, call, request_of(op), replicas);
   const Dict& xdata = xdata_of(reply);
   if (asked_at != replicas_.epoch() || xdata.get_int(keys::link_count) != 0) return {};
   if (!reply) {
-    const bool is_absent = reply.error() == Errno::noent && held;
+    const bool is_absent = reply.error() == Errno::noent && held && trusts_miss;
     if (!is_absent || directory_lock(op.loc) != held) return {};
     if (held->known_names.count_miss()) learn_names(call, *held, child);
     return reply;

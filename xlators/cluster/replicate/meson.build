@@ -1,4 +1,5 @@
 replicate_sources = files(
+  'block_vote.cc', 'heal/unconfirmed.cc', 'heal/interrupted_write.cc',
   'changelog.cc', 'failed_sync.cc', 'faults.cc', 'files.cc', 'good_replicas.cc', 'group.cc', 'locks.cc',
   'lookup.cc', 'lookup_subset.cc', 'quorum.cc', 'read.cc', 'replicate.cc', 'sync.cc', 'unverified.cc', 'xattrs.cc',
   'mandatory_locks.cc',
@@ -17,7 +18,7 @@ replicate_sources = files(
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,
-  dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
+  dependencies: [rpc_dep, isal_dep], cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
 shared_module('replicate', link_whole: replicate_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,
   install: true, install_dir: xlator_dir / 'cluster')

@@ -1,6 +1,7 @@
 // Serves reads from one good child, and fails over to another.
 #include "core/runtime/reached.h"
 #include "xlators/cluster/common/lock/probed_locks.h"
+#include "xlators/cluster/replicate/block_vote.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/replicate.h"
 
@@ -41,6 +42,10 @@ Result<typename F::Reply> Replicate::read(Call& call, F& op) {
         settle_attributes(call, inode)) {
       TRY(good, replicas_.good_for(type, call, inode));
     }
+    if constexpr (std::same_as<F, Read>)
+      if (tried.empty() && settle_data(call, inode, bitrot::Blocks::of_bytes(op.offset, op.size))) {
+        TRY(good, replicas_.good_for(type, call, inode));
+      }
     // The size and times depend on the data, so prefer a child that is good for both.
     if constexpr (AnyOf<F, Stat, Fstat>)
       if (const auto both = good & replicas_.state(*inode).readable.data; !both.empty())
@@ -93,8 +98,10 @@ Result<Read::Reply> Replicate::read_data(Call& call, const Read& op, std::size_t
         const InodeState& known = replicas_.state(*op.fd->inode());
         return replicas_.is_known(known) ? known.readable.data : ChildSet();
       }};
-  return hedges_.applies(call, op, plan) ? hedges_.read_one(call, op, plan)
-                                         : group_.read(child, call, op);
+  Result<Read::Reply> reply = hedges_.applies(call, op, plan) ? hedges_.read_one(call, op, plan)
+                                                              : group_.read(child, call, op);
+  if (reply) TRY_VOID(confirm_read(group_, replicas_, call, child, op, *reply));
+  return reply;
 }
 
 /// Marks the file for heal. The replica is not blamed, because it has every change, and may be the

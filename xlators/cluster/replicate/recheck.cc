@@ -46,6 +46,7 @@ void Replicate::recheck_blame(const Call& call, const InodePtr& inode) {
       Readable& readable = replicas_.state(*inode).readable;
       const bool needs_heal = reply->xdata.get_int(keys::link_count).value_or(0) != 0;
       readable.has_dirty_attributes |= witness.dirty[ChangeType::metadata] != 0;
+      if (needs_heal && !readable.rivals.empty()) replicas_.forget(*inode);  // heal may have ended
       // After an interrupted change of the size, only the longest replicas may be read.
       if (needs_heal && readable.data.contains(child) && witness.dirty[ChangeType::data] != 0 &&
           !locks_.is_locked(*inode, ChangeType::data))

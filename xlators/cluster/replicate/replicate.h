@@ -199,7 +199,6 @@ class Replicate final : public EveryFopXlator<Replicate>,
   std::optional<Result<Lookup::Reply>> lookup_on_subset(Call& call, const Lookup& op);
 
   // heal/client_heal.cc
-  bool has_few_layouts(const Inode& inode, const ReplicaStates& seen) const;
   void heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen);
   void fill_restored_file(const Call& call, const ReplicaStates& parent,
                           const Answers<Lookup>& found);
@@ -208,6 +207,7 @@ class Replicate final : public EveryFopXlator<Replicate>,
   bool heal_if_missing(const Call& call, const Loc& loc);
   void restore_missing(const Call& call, const InodePtr& inode, const Answers<Lookup>& answers);
   bool settle_attributes(const Call& call, const InodePtr& inode);
+  bool settle_data(const Call& call, const InodePtr& file, bitrot::Blocks blocks);
   Result<Void> make_equal(const Call& call, const InodePtr& inode);
   bool heal_file_mode(const Call& call, const Loc& name);
 

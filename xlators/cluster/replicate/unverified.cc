@@ -11,6 +11,10 @@
 namespace ashlar::replicate {
 namespace {
 
+/// The amount by which Judgement::equals are blamed, so that it shows whether any other blame has
+/// been added. It is odd, so that no number of clients that add it at once can make the sum zero.
+constexpr std::uint32_t blame_of_equals = 65537;
+
 ChildSet unverified_among(const ReplicaStates& seen) {
   return answered(seen).where([&](std::size_t child) { return !seen[child]->brick.is_verified(); });
 }
@@ -95,6 +99,9 @@ void add_missing_blame(MissingBlame& missing, const Group& group, const ReplicaS
     missing.blamed |= children;
   };
   blame(judgement.distrusted, type);
+  if (type == ChangeType::data && !judgement.is_disputed)
+    for (const std::size_t child : judgement.equals)
+      missing.pending[child][type] = missing.own[child][type] = blame_of_equals;
   // A power loss can bring back the blame that a replica had for itself before it was healed. Heal
   // would choose such a replica as its source unless the others blame it.
   const ChildSet unverified = unverified_among(seen);
@@ -168,7 +175,22 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
       return {.distrusted = candidates, .must_wait = true};
   }
   if (type == ChangeType::entry) return {.merged = candidates};
-  return {.distrusted = candidates - ChildSet::of(best_unverified(seen, rivals, type))};
+  const ChildSet others = candidates - ChildSet::of(best_unverified(seen, rivals, type));
+  return {.distrusted = others, .equals = others - ranking.reverted()};
+}
+
+ChildSet equals_after_power_loss(const ReplicaStates& seen, ChildSet arbiters, std::size_t chosen) {
+  constexpr ChangeType type = ChangeType::data;
+  const Witnesses witnesses = witnesses_of(seen);
+  const ChildSet replicas = answered(seen) - arbiters - with_loss(seen);
+  const ChildSet blamed = accused(witnesses, type);
+  const ChildSet recorded = (replicas & blamed).where([&](std::size_t child) {
+    return std::ranges::all_of(witnesses, [&](const std::optional<Witness>& witness) {
+      return !witness || witness->pending[child][type] % blame_of_equals == 0;
+    });
+  });
+  return (recorded | judge_unverified(seen, replicas - blamed, arbiters, type).equals) -
+         ranking_of(seen).below(chosen);
 }
 
 bool are_names_in_doubt(const ReplicaStates& seen, ChildSet arbiters) {

@@ -20,6 +20,8 @@ struct Judgement {
   /// The distrusted replicas are on reverted bricks, and only their blame excludes the others. That
   /// blame may have been healed long ago, or may be valid, so neither side may overwrite the other.
   bool is_disputed = false;
+  /// The distrusted replicas that have the same rank as the chosen one.
+  ChildSet equals = {};
 };
 
 /// The replicas on the bricks with the best rank beat the others; see rank_bricks(). If these are
@@ -32,6 +34,9 @@ Judgement judge_unverified(const ReplicaStates& seen, ChildSet candidates, Child
 /// The replicas on bricks that have gone back in time, provided that another brick has a replica
 /// with data that only they blame, if any does.
 ChildSet outranked_reverted(const ReplicaStates& seen, ChildSet arbiters, ChangeType type);
+/// The replicas whose data a power loss has left as good as that of `chosen`, and that were
+/// distrusted only because one had to be chosen. They have every change that was promised.
+ChildSet equals_after_power_loss(const ReplicaStates& seen, ChildSet arbiters, std::size_t chosen);
 /// Whether any of the bricks that answered is unverified.
 bool has_unverified(const ReplicaStates& seen);
 /// Whether all good replicas of a directory are unverified. cluster::NameRecovery must then decide

@@ -174,7 +174,10 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   void drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range);
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
   ledger::Account& account(Inode& inode) const { return ledger::account_of(inode, *this); }
-  void record_lock_request(const Fd& fd) { remote(*fd.inode()).was_locked = true; }
+  void record_lock_request(const Fd& fd);
+  bool has_locks() const;
+  void lose_locks(RemoteFd& fd);
+  void hold_writes_for_locks();
   bool may_have_locks(const Fd& fd) const {
     const auto* known = fd.inode()->slots().get<RemoteInode>(index());
     return known && known->was_locked;
@@ -216,6 +219,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   Result<Void> set_volume(Connection& connection, bool reopens);
   Dict handshake_dict();
   Result<Void> accept_answer(const msg::SetvolumeReply& reply);
+  bool needs_time() const;
+  void record_time(const Dict& reply, Nanos asked_at);
   void went_up(Connection& connection);
   void went_down(const Error& reason);
   void end_session();
@@ -254,6 +259,9 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   std::uint64_t setvolume_count_ = 0;
   std::size_t searches_ = 0;  ///< For the brick's host, since the last connection.
   std::uint64_t connection_count_ = 0;
+  /// By the client's wall clock. Empty if the brick does not report its time.
+  std::optional<Nanos> time_reported_at_;
+  std::size_t lock_probes_ = 0;  ///< See hold_writes_for_locks().
   Nanos connected_at_{0}, lost_at_{0};
   std::string why_lost_ = "no answer yet";
   std::string dialed_;        ///< HOST:PORT of the brick or of its glusterd, in the latest attempt.

@@ -7,6 +7,7 @@
 #include "core/text/name_text.h"
 #include "protocol/brick/brick_id.h"
 #include "protocol/cluster/generation.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/peer_level.h"
 #include "rpc/shm/link.h"
 #include "rpc/tls/secure_access.h"
@@ -325,6 +326,7 @@ Result<Void> ProtocolClient::greet(Connection& connection) {
   session_ = ConnectionPtr(&connection);
   connected_at_ = lane().now();
   checkpoints_.connected();
+  hold_writes_for_locks();
   reopen_all(session_);
   lock_delegations_.return_lost(connection);
   if (reopens && is_ashlar(peer_))
@@ -369,11 +371,28 @@ Result<Void> ProtocolClient::set_volume(Connection& connection, bool reopens) {
     request.set_int(handshake_keys::record_checksums, 1);
     connection.accept_checksums();
   }
+  const Nanos asked_at = lane().now();
   TRY(const auto reply,
       connection.ask<msg::SetvolumeReply>(msg::programs::handshake, msg::setvolume,
                                           msg::SetvolumeRequest{.dict = {std::move(request)}},
                                           lane().now() + handshake_time));
-  return accept_answer(reply);
+  TRY_VOID(accept_answer(reply));
+  time_reported_at_.reset();
+  record_time(reply.dict.dict, asked_at);
+  return Void{};
+}
+
+/// A report also ages while the host is suspended, which only its wall clock shows.
+bool ProtocolClient::needs_time() const {
+  return time_reported_at_ && std::chrono::abs(ServerClock::since_epoch(lane().wall_time()) -
+                                               *time_reported_at_) > ServerClock::report_lifetime;
+}
+
+void ProtocolClient::record_time(const Dict& reply, Nanos asked_at) {
+  const std::optional<std::int64_t> time = reply.get_int(handshake_keys::server_time);
+  if (!time) return;
+  time_reported_at_ = ServerClock::since_epoch(lane().wall_time());
+  ServerClock::of(inodes()).record(lane(), index(), Nanos(*time), asked_at);
 }
 
 Result<Void> ProtocolClient::accept_answer(const msg::SetvolumeReply& reply) {
@@ -438,6 +457,7 @@ void ProtocolClient::went_down(const Error& reason) {
   lag_.record_disconnect();
   end_session();
   if (is_stopping_) return;
+  ServerClock::of(inodes()).forget(index());
   log_.warning("disconnected from {}: {}", options_.remote_subvolume, describe(reason));
   const Nanos wait = wait_after(silence_at_loss_);
   if (wait == Nanos(0)) {

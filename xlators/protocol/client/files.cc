@@ -109,7 +109,7 @@ Result<Void> ProtocolClient::reopen(const ConnectionPtr& connection, const Remot
         "gfid {} held locks before the reconnect and strict-locks is on: its fd now fails with "
         "EBADFD; reopen the file",
         fd->gfid.text());
-    fd->is_bad = true;
+    lose_locks(*fd);
     return raise(Errno::badfd);
   }
   const Loc loc = Loc::of(inodes().intern(fd->gfid));
@@ -166,10 +166,52 @@ Result<Void> ProtocolClient::reclaim_locks(const ConnectionPtr& connection, Remo
         fd.gfid.text(), is_redundant_ ? " unless a quorum of the set has kept the lock" : "",
         taken.error() == Errno::again ? std::string(lock_keys::reclaim_refusal)
                                       : describe(taken.error()));
-    fd.is_bad = true;
+    lose_locks(fd);
     return raise(Errno::badfd);
   }
   return Void{};
+}
+
+void ProtocolClient::record_lock_request(const Fd& fd) {
+  remote(*fd.inode()).was_locked = true;
+  LockGuard::of(inodes()).watch(this, [this] {
+    const bool is_connected = rpc_ && rpc_->connection() && rpc_->connection()->is_open();
+    return lock_probes_ > 0 || (!is_redundant_ && !is_connected && has_locks());
+  });
+}
+
+/// cost  a pass over all fds
+bool ProtocolClient::has_locks() const {
+  return std::ranges::any_of(remote_fds_, [](const auto& weak) {
+    const RemoteFdPtr fd = weak.lock();
+    return fd && !fd->is_bad && !fd->is_closed && !fd->locks.empty();
+  });
+}
+
+/// In a replica or disperse set, SetLocks decides whether the other bricks have kept them.
+void ProtocolClient::lose_locks(RemoteFd& fd) {
+  fd.is_bad = true;
+  if (!is_redundant_) fd.lost_by = LockGuard::of(inodes()).record_loss(fd.locks);
+}
+
+/// Whatever has ended this brick's last connection may have ended others, and the client learns of
+/// that only when it uses them. So it sends a request to each brick that has locks.
+void ProtocolClient::hold_writes_for_locks() {
+  LockGuard* const guard = LockGuard::find(inodes());
+  if (guard == nullptr) return;
+  guard->brick_connected(lane());
+  for (ProtocolClient* other : all_bricks()) {
+    if (other == this || !other->session_ || other->nursery_.is_closing() || !other->has_locks())
+      continue;
+    ++other->lock_probes_;
+    other->nursery_.spawn([other, connection = other->session_] {
+      // A connection that has ended makes the locks doubtful by itself.
+      static_cast<void>(other->ask_cache_epoch(connection, never));
+      // The set learns of that when this fiber gives way.
+      if (!connection->is_open()) this_fiber::sleep_for(std::chrono::milliseconds(20));
+      --other->lock_probes_;
+    });
+  }
 }
 
 /// Reopens all files after a handshake, before any other request is sent. Suspends.

@@ -115,6 +115,15 @@ std::optional<Flock> range_released_by(const F& op) {
   return std::nullopt;
 }
 
+/// Holds a program's change of data back while one of the client's locks is in doubt. May suspend.
+template <class F>
+Result<Void> await_lock_guard(Xlator& client, const Call& call) {
+  if constexpr (AnyOf<F, Write, Ftruncate, Fallocate, Discard, Zerofill, CopyFileRange>)
+    if (LockGuard* guard = LockGuard::find(client.inodes()); guard && !call.is_internal())
+      return guard->admit(client.lane());
+  return Void{};
+}
+
 }  // namespace
 
 ProtocolClient::ProtocolClient(Setup setup, Options options)
@@ -289,6 +298,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
         is_in_doubt = false;
       }
     }
+    TRY_VOID(await_lock_guard<F>(*this, call));
     TRY_VOID(open_fds(op));
     if constexpr (std::same_as<F, Fsync>) unsynced_.add_age(call, op.fd->gfid(), op.xdata);
     if constexpr (std::same_as<F, Ipc>)
@@ -452,7 +462,11 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
   if (sends_all_groups) all_groups::add_to(op.xdata, call);
   const bool sends_trace = trace::is_sampled(call.id) && is_ashlar(peer_);
   if (sends_trace) op.xdata.set_int(trace::context, static_cast<std::int64_t>(call.id));
+  const bool asks_for_time = AnyOf<F, Lookup, Write> && needs_time();
+  const Nanos asked_at = asks_for_time ? lane().now() : Nanos(0);
+  if (asks_for_time) op.xdata.set_int(handshake_keys::server_time, 1);
   glfs4::encode_request(out, op, static_cast<glfs4::FdNumbers&>(*this));
+  if (asks_for_time) op.xdata.erase(handshake_keys::server_time);
   if (sends_all_groups) op.xdata.erase(caller_keys::groups);
   if (sends_trace) op.xdata.erase(trace::context);
   Connection::CallOptions options{.deadline = call.deadline, .may_block = may_wait_for_others(op)};
@@ -474,6 +488,10 @@ Result<typename F::Reply> ProtocolClient::exchange(const ConnectionPtr& connecti
       log_.warning("{}: {}", connection->name(), describe(outcome.error()));
     outcome.error().origin = name();
     return outcome;
+  }
+  if (asks_for_time) {
+    record_time(outcome->xdata, asked_at);
+    outcome->xdata.erase(handshake_keys::server_time);
   }
   TRY_VOID(finish(connection, call, op, *outcome, number));
   return outcome;

@@ -9,6 +9,7 @@
 #include "core/runtime/invariant.h"
 #include "core/runtime/reached.h"
 #include "protocol/cluster/lock_delegation.h"
+#include "protocol/cluster/mapping_lock.h"
 #include "protocol/lock_keys.h"
 #include "xlators/protocol/client/client.h"
 
@@ -122,6 +123,14 @@ std::optional<Result<typename F::Reply>> LockDelegations::answer_or_return(const
     if (held->may_grant(client_.lane()) && fd && fd->number != glfs4::no_fd &&
         !call.lk_owner.is_null())
       if (auto reply = answer(*held, call, op)) return reply;
+    // The mount takes this lock when the write-back has shown a mapping, and the return waits.
+    if constexpr (std::same_as<F, Lk>)
+      if (held->awaits_mapped_writes && fd && call.lk_owner == mapping_lock::owner()) {
+        client_.record_lock(call, op, held->receipt);
+        Lk::Reply reply{.flock = op.flock};
+        reply.xdata.set_int(lock_keys::not_sticky, 1);
+        return reply;
+      }
     if (held->is_write_back_overdue) {
       // The brick will get only the locks that are left, so a release needs no request.
       if constexpr (std::same_as<F, Flush>) {

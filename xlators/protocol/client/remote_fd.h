@@ -10,6 +10,7 @@
 #include "core/inode.h"
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
+#include "protocol/cluster/lock_guard.h"
 #include "rpc/codec/glfs4.h"
 #include "xlators/cluster/common/sync_ledger.h"
 #include "xlators/protocol/client/last_sync.h"
@@ -46,6 +47,7 @@ struct RemoteFd {
   /// does not recognize one that was reopened.
   bool has_other_sync_failed = false, is_reopened = false;
   HeldLocks locks;
+  LockGuard::Holders lost_by;   ///< Set once a brick without redundancy has lost them.
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
   bool stays_open = false;      ///< On the brick, until the connection ends; see LockProbe.
   bool has_offer = false;       ///< The last lock came with lock_delegation::offer.

@@ -10,6 +10,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/disperse/write_ranges.h"
 #include "protocol/fops/blocking.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/local_file.h"
 #include "protocol/monitoring/trace.h"
 #include "protocol/previous_release.h"
@@ -250,6 +251,10 @@ CallInProgress::Kind kind_of(const F& op) {
   return AnyOf<F, Write, Put> ? with_data : other;
 }
 
+void add_time(const Lane& lane, Dict& reply) {
+  reply.set_int(handshake_keys::server_time, ServerClock::since_epoch(lane.wall_time()).count());
+}
+
 template <class F>
 Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& incoming, F& op) {
   Call& call = incoming.caller();
@@ -298,6 +303,7 @@ Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& in
   bool asks_for_steps = false;
   if constexpr (AnyOf<F, Inodelk, Finodelk, Entrylk, Setattr, Fsetattr>)
     asks_for_steps = op.xdata.erase(compound_keys::has_steps);
+  const bool asks_for_time = AnyOf<F, Lookup, Write> && op.xdata.erase(handshake_keys::server_time);
   if constexpr (ChangesObject<F> || ChangesNames<F>)
     blame_added_replicas(server, session, call, op, nullptr);
   const Lead::Restraint restraint = before_blame(server, op);
@@ -306,6 +312,7 @@ Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& in
     translate_error(op, outcome.error());
     return outcome;
   }
+  if (asks_for_time) add_time(server.lane(), outcome->xdata);
   if (asks_for_steps) outcome->xdata.set_int(compound_keys::has_steps, 1);
   TRY_VOID(run_compound_step(*session.brick, call, op, *outcome));
   if constexpr (ChangesObject<F> || ChangesNames<F>)

@@ -8,6 +8,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/access/refusals.h"
 #include "protocol/brick/brick_id.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/peer_level.h"
 #include "xlators/protocol/server/server.h"
 #include "xlators/protocol/server/session_link.h"
@@ -209,6 +210,9 @@ Result<Void> Server::greet(Connection& connection, const Dict& dict, Dict& answe
   post_client_event("CLIENT_CONNECT", connection, *session);
   if (!session->identity.empty()) answer.set_int(handshake_keys::fenced, 1);
   peer_level::add_to_reply(dict, answer);
+  if (is_ashlar(session->kind))
+    answer.set_int(handshake_keys::server_time,
+                   ServerClock::since_epoch(lane().wall_time()).count());
   refusals_.forget(session->identity);
   session->is_reopening = dict.get_int(handshake_keys::reopens) == 1;
   describe_generation(answer);

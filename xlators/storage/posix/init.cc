@@ -10,6 +10,7 @@
 #include "protocol/brick/own_damage.h"
 #include "protocol/recovery/clock_jump.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/checksums/power_loss.h"
 #include "xlators/storage/posix/posix.h"
 #include "xlators/storage/posix/salvage/salvage.h"
 #include "xlators/storage/posix/snapshots/capture.h"
@@ -80,6 +81,7 @@ Result<Void> Posix::init() {
     return raise(loaded.error().code, fmt::format("cannot read {}/.glusterfs/unlink: {}",
                                                   brick_->path(), describe(loaded.error())));
   TRY_VOID(recent_.emplace(*brick_, log_).load());
+  start_doubting_recent_files(brick_->checksums(), *recent_, nursery_);
   offload_brief([this] { prepare_disk_probe(); });
   fds_.fit_to_limit();
   clock_offset_s_ = clock_jump::offset_s(lane());

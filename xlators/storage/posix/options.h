@@ -41,7 +41,7 @@ struct Options {
   std::uint32_t max_hardlinks = 100;
   bool fips_mode_rchecksum = false;
   bool ctime = true;
-  bool has_checksums = false;
+  bool has_checksums = false, has_peers = false;
   bool is_scrub_paused = false;
   std::string scrub_throttle = "lazy";
   std::string scrub_frequency = "biweekly";
@@ -104,6 +104,8 @@ struct Options {
       key("fips-mode-rchecksum", &Options::fips_mode_rchecksum, "rchecksum by SHA-256, not MD5"),
       key("ctime", &Options::ctime, "Keep clients' times in trusted.glusterfs.mdata"),
       key("ashlar.bitrot", &Options::has_checksums, "Keep and verify a checksum for each block"),
+      key("ashlar.has-peers", &Options::has_peers,
+          "Other bricks can confirm or correct a block whose checksum is in doubt"),
       key("ashlar.scrub-paused", &Options::is_scrub_paused, "Pause the scrubber"),
       key("ashlar.scrub-throttle", &Options::scrub_throttle, "How fast the scrubber reads")
           .one_of("lazy|normal|aggressive"),

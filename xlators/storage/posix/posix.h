@@ -560,6 +560,7 @@ class Posix final : public EveryFopXlator<Posix> {
   std::unique_ptr<Brick> brick_;
   std::optional<Scrubber> scrubber_;
   std::optional<RecentIndex> recent_;
+  bool has_begun_period_ = false;  ///< The running checkpoint has begun one.
   struct RecentList {
     std::int64_t since_s = 0;
     std::vector<Gfid> gfids;

@@ -1,6 +1,7 @@
 // Target resolves the inode or fd of a fop to an object on the backend.
 #include <fcntl.h>
 
+#include "protocol/fops/slow_clock.h"
 #include "xlators/storage/posix/posix.h"
 
 namespace ashlar::posix {
@@ -149,6 +150,11 @@ Result<Iatt> Target::iatt_after(const Call& call, std::uint32_t flags) const {
 
 Result<Iatt> Target::iatt_after_io(const Call& call, std::uint32_t flags) const {
   flags &= time_flags::ctime | time_flags::mtime | time_flags::atime;
+  // A wrong clock has left such a time. Programs would see no change until it has come.
+  if (const std::optional<Mdata> old = object_.times.value();
+      old && (flags & time_flags::mtime) && is_from_slow_clock(call.time, old->mtime) &&
+      is_from_slow_clock({.sec = posix_.brick_->now_s()}, old->mtime))
+    flags |= Mdata::replaces_mtime;
   if (flags && settings_.options.ctime) object_.times.advance(node_, flags, call.time);
   return iatt_now();
 }

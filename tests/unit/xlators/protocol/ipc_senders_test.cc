@@ -65,9 +65,10 @@ class IpcSendersTest : public PairTest {
                                "hold lead",          "release lead",      "query lead",
                                "list open records",  "migration support", "create deleted file",
                                "take checkpoint",    "await checkpoint",  "report an absent peer"};
-  const Names of_heal_daemon =
-      joined(of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes",
-                             "list deleted files", "discard deleted file"});
+  const Names of_heal_daemon = joined(
+      of_any_client, {"list damage", "last scrub", "name restored", "trim recent changes",
+                      "list deleted files", "discard deleted file", "confirm blocks",
+                      "confirm file", "check checksums", "outvote block", "postpone confirmation"});
   std::set<std::uint32_t> arrived;
 };
 

@@ -19,9 +19,20 @@ struct RepairRetry {
 
 }  // namespace
 
-/// A file that cannot be repaired is tried less and less often, until a brick comes up or an
-/// operator starts a heal.
 void HealDaemon::repair_when_damaged(std::size_t child) {
+  work_on_list(child, bitrot::damage_key, &HealDaemon::repair_file, "bad blocks are not repaired");
+}
+
+/// This has its own fiber, so that a repair never waits for the comparison of many files.
+void HealDaemon::confirm_when_listed(std::size_t child) {
+  work_on_list(child, bitrot::unconfirmed_key, &HealDaemon::confirm_listed,
+               "checksums are not confirmed");
+}
+
+/// A file that stays on the brick's list is tried less and less often, until a brick comes up or an
+/// operator starts a heal.
+void HealDaemon::work_on_list(std::size_t child, KeyName list, ListedWork work,
+                              std::string_view failure) {
   std::map<Gfid, RepairRetry> retries;
   std::uint64_t seen_wakes = wakes_;
   while (this_fiber::sleep_for(damage_poll_interval) != Wake::canceled) {
@@ -30,15 +41,16 @@ void HealDaemon::repair_when_damaged(std::size_t child) {
     Call call = daemon_call();
     const auto listed = group_.wind(child, call, bitrot::request(bitrot::Request::list_damage));
     if (!listed) continue;  // the brick has just disconnected, or its release has no checksums
-    const bitrot::Damage damage =
-        bitrot::decode_damage(listed->xdata.get_bytes(bitrot::damage_key).value_or(""));
+    const bitrot::Damage damage = bitrot::decode_damage(listed->xdata.get_bytes(list).value_or(""));
     std::erase_if(retries, [&](const auto& retry) { return !damage.contains(retry.first); });
     for (const auto& [gfid, ranges] : damage) {
       RepairRetry& retry = retries[gfid];
       if (group_.lane().now() < retry.due || !may_run(child) || this_fiber::stopping()) continue;
-      if (const Result<Void> repaired = repair_file(child, gfid, ranges); !repaired)
-        group_.log().warning("the bad blocks of <gfid:{}> on {} are not repaired: {}", gfid.text(),
-                             group_[child].xlator->name(), describe(repaired.error()));
+      const Result<Void> done = (this->*work)(child, gfid, ranges);
+      // The log already says that a brick is down, and the list can have thousands of files.
+      if (!done && done.error() != Errno::notconn)
+        group_.log().warning("<gfid:{}> on {}: its {}: {}", gfid.text(),
+                             group_[child].xlator->name(), failure, describe(done.error()));
       retry.due = group_.lane().now() + retry.delay;
       retry.delay =
           std::min<Nanos>(retry.delay * 2, std::chrono::seconds(work_.heal_policy().timeout_s));

@@ -32,9 +32,10 @@ void HealDaemon::start() {
       found->second.on_created(made);
   };
   for (std::size_t child = 0; child < group_.size(); ++child)
-    for (const auto loop : {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
-                            &HealDaemon::heal_trash_when_due, &HealDaemon::repair_when_damaged,
-                            &HealDaemon::compare_names_when_scrubbed})
+    for (const auto loop :
+         {&HealDaemon::sweep_when_woken, &HealDaemon::crawl_when_asked,
+          &HealDaemon::heal_trash_when_due, &HealDaemon::repair_when_damaged,
+          &HealDaemon::confirm_when_listed, &HealDaemon::compare_names_when_scrubbed})
       nursery_.spawn([this, child, loop] { (this->*loop)(child); });
   nursery_.spawn([this] { verify_when_woken(); });
 }

@@ -41,6 +41,7 @@ class HealWork {
     /// Each sweep heals the root first, because no index lists a replaced brick.
     bool begins_at_root = false;
     bool repairs_damage = false;  ///< The bricks keep checksums, and list their bad blocks.
+    ChildSet without_data = {};   ///< The arbiters.
   };
   virtual Policy heal_policy() const = 0;
   /// Examines the object without locks.
@@ -70,6 +71,14 @@ class HealWork {
                                     std::uint64_t /*offset*/, std::uint32_t /*bytes*/) {
     return fail(Errno::opnotsupp);
   }
+  /// Compares unconfirmed blocks between the children, rewrites those that are wrong, and tells the
+  /// bricks the right checksums. With `is_whole_file`, it is a step in the comparison of a file
+  /// whose checksums were computed, and a block about which the bricks cannot agree becomes bad.
+  /// errors  again: the file needs heal first, or a child that could decide is down
+  virtual Result<Void> confirm_range(const Call&, const InodePtr&, bitrot::Blocks,
+                                     bool /*is_whole_file*/) {
+    return fail(Errno::opnotsupp);
+  }
   /// An xattrop that adds zero. A brick that then finds all counters zero drops the index entry.
   virtual Xattrop zeros(const InodePtr& inode) const = 0;
   /// Called after a sweep that healed nothing. Returns the number of objects removed.
@@ -87,6 +96,10 @@ class HealWork {
   ~HealWork() = default;
 };
 
+/// Returns the first error, but for those of bricks that do not know the request because they run
+/// GlusterFS or the previous release.
+Result<Void> evaluate_confirmations(const Answers<Ipc>& answers);
+
 /// Drives heal for one group in the self-heal daemon. For each child on this node, it heals the
 /// objects in the brick's index when a child comes up, and every heal-timeout seconds. On command
 /// it crawls the child's whole tree. See docs/internals/self-heal.md.
@@ -99,7 +112,7 @@ class HealDaemon {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
   };
 
-  /// Starts five fibers for each child, and one that verifies bricks after an unclean stop.
+  /// Starts six fibers for each child, and one that verifies bricks after an unclean stop.
   void start();
   /// Starts an index sweep, because a child came up or an operator asked for one.
   void wake();
@@ -170,9 +183,20 @@ class HealDaemon {
   }
 
   // damage_repair.cc
+  using ListedWork = Result<Void> (HealDaemon::*)(std::size_t, const Gfid&,
+                                                  const std::vector<bitrot::Blocks>&);
+  void work_on_list(std::size_t child, KeyName list, ListedWork work, std::string_view failure);
   void repair_when_damaged(std::size_t child);
+  void confirm_when_listed(std::size_t child);
   Result<Void> repair_file(std::size_t child, const Gfid& gfid,
                            const std::vector<bitrot::Blocks>& ranges);
+
+  // confirmation.cc
+  Result<Void> confirm_listed(std::size_t child, const Gfid& gfid,
+                              const std::vector<bitrot::Blocks>& ranges);
+  Result<Void> confirm_window(const InodePtr& inode, std::uint64_t first, std::uint64_t end,
+                              bool is_whole_file);
+  Result<Void> confirm_whole_file(std::size_t child, const InodePtr& inode);
 
   // lost_names.cc
   void compare_names_when_scrubbed(std::size_t child);

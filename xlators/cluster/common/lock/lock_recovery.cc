@@ -62,6 +62,13 @@ bool SetLocks::is_certain(const LockedFd& locked) const {
   return !locked.is_lost && (locked.locks.empty() || excludes_others(locked, live_holders(locked)));
 }
 
+bool SetLocks::has_doubtful_locks() const {
+  for (const auto& [gfid, weak] : *files_)
+    for (const FilePtr file = weak.lock(); const LockedFd* locked : file->fds)
+      if (!locked->is_lost && !is_certain(*locked)) return true;
+  return false;
+}
+
 /// If too few children are reachable, and all of them have the locks, the set's quorum rule decides
 /// on the request. That does not apply with a thin arbiter, which could give one child its vote.
 bool SetLocks::confirm(LockedFd& locked) {
@@ -76,9 +83,10 @@ void SetLocks::check_for_loss(LockedFd& locked) {
   const ChildSet usable = (others & locked.holders) | witnesses(locked);
   if (others.size() >= locked.refusers.size() && may_exclude_others(locked, usable)) return;
   locked.is_lost = true;
+  locked.lost_by = LockGuard::of(group_.inodes()).record_loss(locked.locks);
   group_.log().warning(
-      "too few bricks have kept a lock on <gfid:{}>; its file descriptor now fails with EBADFD, so "
-      "reopen the file",
+      "too few bricks have kept a lock on <gfid:{}>; its file descriptor now fails with EBADFD, "
+      "and so do the writes through this client's other descriptors; reopen the files",
       locked.fd.gfid().text());
 }
 

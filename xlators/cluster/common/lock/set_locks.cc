@@ -174,6 +174,7 @@ Result<Lk::Reply> SetLocks::serve(Call& call, const Lk& op) {
     return repeat_after_reconnect(group_, [&] { return unlock(call, op); });
   if (OpenFd* open = group_.open_fd(*op.fd); open != nullptr && !open->locks)
     open->locks = std::make_unique<LockedFd>(*this, *op.fd, file_of(op.fd->gfid()));
+  LockGuard::of(group_.inodes()).watch(this, [this] { return has_doubtful_locks(); });
   return lock(call, op);
 }
 

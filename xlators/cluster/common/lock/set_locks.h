@@ -12,6 +12,7 @@
 
 #include "core/sync.h"
 #include "protocol/cluster/held_locks.h"
+#include "protocol/cluster/lock_guard.h"
 #include "protocol/keys.h"
 #include "xlators/cluster/common/lock/caller_locks.h"
 
@@ -105,8 +106,9 @@ class SetLocks {
     ChildSet lacking;   ///< They could not open the file at the last attempt.
     ChildSet leader;    ///< The only holder, if it had the thin arbiter's vote in `term`.
     std::uint64_t term = 0;
-    bool needs_both = false;         ///< The other child may have had that vote.
-    bool is_lost = false;            ///< This is final.
+    bool needs_both = false;  ///< The other child may have had that vote.
+    bool is_lost = false;     ///< This is final.
+    LockGuard::Holders lost_by;
     Errno last_failure = Errno::ok;  ///< Of a recovery. Each cause is logged once.
   };
 
@@ -138,6 +140,7 @@ class SetLocks {
   bool may_exclude_others(const LockedFd& locked, ChildSet children) const;
   bool excludes_others(const LockedFd& locked, ChildSet children) const;
   bool is_certain(const LockedFd& locked) const;
+  bool has_doubtful_locks() const;
   bool confirm(LockedFd& locked);
   bool needs_recovery(const LockedFd& locked) const;
   void start_recovery();

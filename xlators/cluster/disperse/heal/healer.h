@@ -45,6 +45,8 @@ class Healer final : public HealWork {
   Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
   Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
                             std::uint64_t offset, std::uint32_t bytes) override;
+  Result<Void> confirm_range(const Call& caller, const InodePtr& inode, bitrot::Blocks blocks,
+                             bool is_whole_file) override;
   Xattrop zeros(const InodePtr& inode) const override;
   Result<std::size_t> clean_up(Call& caller) override {
     Call call = own_call(caller);
@@ -146,9 +148,14 @@ class Healer final : public HealWork {
   Result<Void> verify_file(Call& call, const InodePtr& inode, ChildSet having);
   Result<Void> scrub(Call& call, const InodePtr& inode);
   Result<Void> scrub_range(Call& call, HeldLock& held, std::uint64_t offset, std::uint64_t bytes);
+  Result<Void> correct_range(Call& call, HeldLock& held, std::uint64_t offset,
+                             const Comparison& compared);
   Result<Void> rewrite(Call& call, const HeldLock& held, std::size_t child, std::uint64_t offset,
                        const IoBuf& data);
   Result<Void> clear_unreadable(Call& call, HeldLock& held, ChildSet repaired);
+
+  // unconfirmed.cc
+  Result<Void> confirm_locked(Call& call, HeldLock& held, bitrot::Blocks blocks);
 
   // recreated.cc
   Result<ChildSet> empty_copies(Call& call, const InodePtr& inode, const RecreatedObject& found);

@@ -50,7 +50,10 @@ Result<std::optional<Healer::Fragments>> Healer::look_at_fragments(Call& call, H
   look.xdata.set_int(lost_writes::loss_key, 1);
   there.answers = group_.ask_all<Lookup>(held.locked(), [&](std::size_t child) {
     Lookup part = look;
-    if (senders.contains(child)) part.xdata.set_uint(ashlar::keys::content, there.bytes);
+    if (senders.contains(child)) {
+      part.xdata.set_uint(ashlar::keys::content, there.bytes);
+      part.xdata.set_text(bitrot::unconfirmed_key, "");
+    }
     return group_.wind(child, call, std::move(part));
   });
   for (const std::size_t child : succeeded(there.answers)) {

@@ -171,9 +171,15 @@ Result<Void> Healer::scrub_range(Call& call, HeldLock& held, std::uint64_t offse
       held.report_unreadable(members.front());
     return std::unexpected(compared.error());
   }
-  const ChildSet wrong = members - compared->right;
+  return correct_range(call, held, offset, *compared);
+}
+
+Result<Void> Healer::correct_range(Call& call, HeldLock& held, std::uint64_t offset,
+                                   const Comparison& compared) {
+  const FdPtr fd = Fd::anonymous(held.inode(), O_RDWR);
+  const ChildSet members = held.members(), wrong = members - compared.right;
   const auto answers = group_.ask_all<Fsync>(wrong, [&](std::size_t child) -> Result<Fsync::Reply> {
-    TRY_VOID(rewrite(call, held, child, offset, compared->fragments[child]));
+    TRY_VOID(rewrite(call, held, child, offset, compared.fragments[child]));
     return group_.wind(child, call, Fsync{.fd = fd});
   });
   group_.log_disk_errors("heal", held.inode()->gfid(), answers);

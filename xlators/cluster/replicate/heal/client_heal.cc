@@ -6,18 +6,21 @@
 #include "xlators/cluster/replicate/replicate.h"
 
 namespace ashlar::replicate {
+namespace {
 
 /// Whether too few replicas of a directory have good attributes. These include the layout, against
 /// which new names are checked.
-bool Replicate::has_few_layouts(const Inode& inode, const ReplicaStates& seen) const {
-  return inode.is_dir() && !group_.quorum().is_met(assess(seen, {}).metadata);
+bool has_few_layouts(const Group& group, const Inode& inode, const ReplicaStates& seen) {
+  return inode.is_dir() && !group.quorum().is_met(assess(seen, {}).metadata);
 }
+
+}  // namespace
 
 /// Starts the heals that a lookup found necessary. Metadata is healed before the lookup returns,
 /// the rest in the background.
 void Replicate::heal_if_wanted(const Call& call, const InodePtr& inode, const ReplicaStates& seen) {
   const Options& options = group_.options();
-  const bool wants_attributes = options.metadata_heal || has_few_layouts(*inode, seen);
+  const bool wants_attributes = options.metadata_heal || has_few_layouts(group_, *inode, seen);
   if (!wants_attributes && !options.entry_heal && !options.data_heal_on_lookup()) return;
   if (!healer_.can_begin() || call.pid == pids::heal_info) return;
   Needs needs = healer_.needs(seen, group_.up());
@@ -112,6 +115,28 @@ bool Replicate::settle_attributes(const Call& call, const InodePtr& inode) {
   Readable& known = replicas_.state(*inode).readable;
   known.has_dirty_attributes = false;
   if (!rivals.contains(known.metadata & succeeded(answers))) replicas_.forget(*inode);
+  return true;
+}
+
+/// As settle_attributes(), before a read of these blocks. A dirty counter alone may be that of a
+/// client at work, but a brick that knows of an interrupted change also reports a pending heal. The
+/// file stays readable if the client cannot write, as in a snapshot.
+/// cost  0, or as Healer::settle_range. Suspends.
+bool Replicate::settle_data(const Call& call, const InodePtr& file, bitrot::Blocks blocks) {
+  constexpr Nanos pause_after_failure = std::chrono::seconds(10);
+  const InodeState& known = replicas_.state(*file);
+  if (known.readable.rivals.empty() || pending_heal_.empty() || lane().now() < known.settles_after)
+    return false;
+  if (call.pid == pids::heal_info || call.pid == pids::self_heal || !healer_.can_begin())
+    return false;
+  if (const HeldLockPtr held = locks_.find_open(*file, ChangeType::data);
+      held && !held->dirty_on().empty() && !held->has_found_doubt())
+    return false;
+  const Result<Void> settled = healer_.settle_range(call, file, known.readable.rivals, blocks);
+  if (settled || settled.error() == Errno::notconn) return true;
+  replicas_.state(*file).settles_after = lane().now() + pause_after_failure;
+  log_.warning("<gfid:{}>: its replicas may differ by an interrupted write until heal: {}",
+               file->gfid().text(), describe(settled.error()));
   return true;
 }
 

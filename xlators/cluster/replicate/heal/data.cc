@@ -424,17 +424,21 @@ ChildSet Healer::still_good(Call& call, const FdPtr& fd, const DataPlan& plan) {
 }
 
 /// Reads from the source; what that cannot read comes from the spares, and the file is marked for
-/// repair. A peer's bytes can differ from the source's, so the source gets them too. Suspends.
+/// repair. A peer's bytes can differ from the source's, so the source gets them too. It also does
+/// if other replicas have outvoted it. Suspends.
 /// errors  again: the source has rejected them · as read_from_any
 Result<Payload> Healer::read_good(Call& call, const FdPtr& fd, const DataPlan& plan, Part part) {
   const ChildSet source = ChildSet::of(plan.source);
-  Result<Payload> data = read_from_any(call, fd, source, part);
-  if (data || !is_damage(data.error().code)) return data;
-  mark_fault(group_, fd->inode(), ChangeType::data,
-             look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
-  const ChildSet spares = (plan.spares - source) & still_good(call, fd, plan);
-  if (!spares.empty()) data = read_from_any(call, fd, spares | source, part);
-  if (!data || data->empty() || (spares & plan.peers).empty()) return data;
+  ChildSet outvoted;
+  Result<Payload> data = read_from_any(call, fd, source, part, &outvoted);
+  if (data ? !outvoted.contains(plan.source) : !is_damage(data.error().code)) return data;
+  if (!data) {
+    mark_fault(group_, fd->inode(), ChangeType::data,
+               look(call, Loc::of(fd->inode()), {}, plan.present).witnesses);
+    const ChildSet spares = (plan.spares - source) & still_good(call, fd, plan);
+    if (!spares.empty()) data = read_from_any(call, fd, spares | source, part);
+    if (!data || data->empty() || (spares & plan.peers).empty()) return data;
+  }
   const auto stored =
       group_.wind(plan.source, call, Write{.fd = fd, .offset = part.offset, .data = *data});
   if (stored && stored->written == data->size()) return data;

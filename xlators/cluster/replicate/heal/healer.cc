@@ -100,7 +100,8 @@ HealWork::Policy Healer::heal_policy() const {
           .timeout_s = options.heal_timeout.count,
           .threads = options.heal_threads,
           .node_uuid = options.node_uuid,
-          .repairs_damage = options.has_checksums};
+          .repairs_damage = options.has_checksums,
+          .without_data = group_.arbiters()};
 }
 
 Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode) {

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/replicate/block_vote.h"
 #include "xlators/cluster/replicate/faults.h"
 #include "xlators/cluster/replicate/heal/name/locked_name.h"
 
@@ -64,6 +65,10 @@ class Healer final : public HealWork, private HealSteps {
   /// cost  1 round trip if all children agree, else 7. Suspends.
   /// errors  notconn: the other children are no quorum, or none of them is a source
   Result<Void> settle_name(const Call& caller, const Loc& name, const Gfid& gfid);
+  /// Makes the blocks equal on the `rivals` (see Readable), and blames those that are down.
+  /// cost  1 round trip if they are equal, else about 10. Suspends. errors  the children's
+  Result<Void> settle_range(const Call& caller, const InodePtr& inode, ChildSet rivals,
+                            bitrot::Blocks blocks);
   /// Heals the paths to an object that is known only by its gfid and that some children lack. The
   /// child `having` supplies the paths. This keeps open files usable when a volume gets more
   /// replicas. Returns the number of its names that other children may have missed and cannot get
@@ -95,6 +100,8 @@ class Healer final : public HealWork, private HealSteps {
   Result<Void> verify_object(const Call& caller, const InodePtr& inode) override;
   Result<Void> repair_range(const Call& caller, const InodePtr& inode, std::size_t child,
                             std::uint64_t offset, std::uint32_t bytes) override;
+  Result<Void> confirm_range(const Call& caller, const InodePtr& inode, bitrot::Blocks blocks,
+                             bool is_whole_file) override;
   Xattrop zeros(const InodePtr& inode) const override;
   Result<std::size_t> clean_up(Call& caller) override {
     Call call = own_call(caller);
@@ -174,8 +181,20 @@ class Healer final : public HealWork, private HealSteps {
                             Part block);
   Result<Void> find_unreadable(Call& call, const FdPtr& fd, std::size_t child, Part part,
                                std::vector<Part>& found);
-  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part);
+  Result<Payload> read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part,
+                                ChildSet* outvoted = nullptr);
+  bool restore_from_stale(Call& call, const FdPtr& fd, std::size_t child, ChildSet others,
+                          Part part);
   static std::pair<Part, Part> halves_of(Part part);
+
+  // unconfirmed.cc
+  Result<Void> confirm_locked(Call& call, const FdPtr& fd, ChildSet present, bitrot::Blocks blocks,
+                              bool is_whole_file);
+  Result<Void> rewrite_differing(Call& call, const FdPtr& fd, std::size_t child,
+                                 const BlockVote& vote, const Lookup::Reply& before);
+
+  // interrupted_write.cc
+  Result<Void> settle_locked(Call& call, const FdPtr& fd, ChildSet present, bitrot::Blocks blocks);
 
   // metadata.cc
   std::optional<Plan> plan_metadata(Call& call, const InodePtr& inode, Inspection& inspection,

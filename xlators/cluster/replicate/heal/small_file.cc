@@ -115,7 +115,11 @@ ChildSet Healer::copy_small_file(Call& call, const InodePtr& inode, const Inspec
   const ChildSet written = plan.data_sinks - group_.arbiters();
   Payload data;
   if (size > 0 && !written.empty()) {
-    Result<Read::Reply> read = group_.wind(plan.source, call, Read{.fd = fd, .size = size});
+    const Read op{.fd = fd, .size = size};
+    Result<Read::Reply> read = group_.wind(plan.source, call, op);
+    // The ordinary heal also corrects the source.
+    if (read && confirm_read(group_, replicas_, call, plan.source, op, *read) != ChildSet())
+      return {};
     if (!read || read->data.size() != size) {
       group_.log().warning("<gfid:{}> is not healed: cannot read the whole file from {}: {}",
                            inode->gfid().text(), group_[plan.source].xlator->name(),

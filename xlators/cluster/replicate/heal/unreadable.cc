@@ -3,6 +3,10 @@
 // other.
 #include <fcntl.h>
 
+#include <algorithm>
+
+#include "core/runtime/reached.h"
+#include "protocol/block_checksums.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
@@ -104,7 +108,15 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
     ChildSet written;
     for (const Part part : parts) {
       const Result<Payload> data = read_from_any(call, fd, good, part);
-      if (!data) repair.lost = data.error();
+      if (!data) {
+        const std::uint64_t size = std::max(found.seen[child]->stat.size, part.offset);
+        const auto within =
+            static_cast<std::uint32_t>(std::min<std::uint64_t>(part.size, size - part.offset));
+        written = copy;
+        if (!restore_from_stale(call, fd, child, repair.present - group_.arbiters() - copy,
+                                {part.offset, within}))
+          repair.lost = data.error();
+      }
       if (!data || data->empty()) continue;
       const auto put =
           group_.wind(child, call, Write{.fd = fd, .offset = part.offset, .data = *data});
@@ -128,6 +140,43 @@ Result<Void> Healer::repair_block(Call& call, const FdPtr& fd, Repair& repair, C
     outcome = group_.raise(Errno::notconn);
   unlock_all(lock, repair.present);
   return outcome;
+}
+
+/// A replica that has missed changes still has most blocks in their current state. The child takes
+/// a block of the `others` only if it matches the checksum that the child has for it. Returns
+/// whether all blocks are restored. cost  2 round trips for each block and replica. Suspends.
+bool Healer::restore_from_stale(Call& call, const FdPtr& fd, std::size_t child, ChildSet others,
+                                Part part) {
+  // A brick that does not know this request would ignore the condition too.
+  if (const auto known =
+          group_.wind(child, call, bitrot::request(bitrot::Request::check_computed, fd->gfid()));
+      !known && known.error() != Errno::again)
+    return false;
+  bool is_complete = true;
+  for (std::uint32_t at = 0; at < part.size; at += sector_bytes) {
+    const Read read{
+        .fd = fd, .offset = part.offset + at, .size = std::min(sector_bytes, part.size - at)};
+    const auto restores = [&](std::size_t other) {
+      const Result<Read::Reply> got = group_.read(other, call, read);
+      if (!got) return false;
+      std::string block = got->data.to_string();
+      block.resize(read.size);
+      const std::uint32_t sum = block_checksums::of(std::as_bytes(std::span(block)));
+      const auto put =
+          group_.wind(child, call,
+                      Write{.fd = fd,
+                            .offset = read.offset,
+                            .data = Payload(IoBuf::copy_of(block)),
+                            .xdata = bitrot::confirmation(fd->gfid(), 0, {&sum, 1}).xdata});
+      return put && put->written == block.size();
+    };
+    bool is_restored = false;
+    for (const std::size_t other : others) is_restored = is_restored || restores(other);
+    if (is_restored)
+      reached("replicate heal: a stale replica supplies a block that has the right checksum");
+    is_complete = is_complete && is_restored;
+  }
+  return is_complete;
 }
 
 /// Splits a part of more than one sector at a sector boundary.
@@ -157,14 +206,19 @@ Result<Void> Healer::find_unreadable(Call& call, const FdPtr& fd, std::size_t ch
 }
 
 /// Reads all of `part`, or up to the end of the file, piecing it together from `replicas` if
-/// necessary. The caller holds a lock on it. Suspends.
+/// necessary. The caller holds a lock on it. `outvoted` receives the replicas whose unconfirmed
+/// blocks differ from the result. Suspends.
 /// errors  io: some sector cannot be read on any replica · a child's
-Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part) {
+Result<Payload> Healer::read_from_any(Call& call, const FdPtr& fd, ChildSet replicas, Part part,
+                                      ChildSet* outvoted) {
   for (const std::size_t child : replicas) {
-    Result<Read::Reply> read =
-        group_.read(child, call, Read{.fd = fd, .offset = part.offset, .size = part.size});
+    const Read op{.fd = fd, .offset = part.offset, .size = part.size};
+    Result<Read::Reply> read = group_.read(child, call, op);
     if (!read && !is_damage(read.error().code)) return std::unexpected(read.error());
-    if (read) return std::move(read->data);
+    if (!read) continue;
+    TRY(const ChildSet differing, confirm_read(group_, replicas_, call, child, op, *read));
+    if (outvoted != nullptr) *outvoted |= differing;
+    return std::move(read->data);
   }
   if (replicas.size() < 2 || part.size <= sector_bytes)
     return group_.raise(Errno::io,

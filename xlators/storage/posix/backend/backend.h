@@ -201,6 +201,7 @@ class Brick {
 
   const std::string& path() const { return config_.directory; }
   std::string_view name() const { return config_.name; }
+  std::int64_t now_s() const { return config_.now_s(); }
   int root() const { return root_.get(); }
   const SharedFd& shared_root() const { return shared_root_; }
   int private_dir() const { return private_.get(); }

@@ -85,6 +85,7 @@ void Checksums::remove(const Gfid& gfid) {
   if (!epochs_.is_enabled()) return;
   ::unlinkat(brick_.private_dir(), path_of(gfid).c_str(), 0);  // the scrubber removes leftovers
   damage_.remove(gfid, {}, false);
+  unconfirmed_.remove(gfid, {}, false);
   Files evicted;
   const std::lock_guard lock(mutex_);
   if (const auto found = by_gfid_.find(gfid); found != by_gfid_.end())
@@ -109,6 +110,7 @@ bool Checksums::is_reserved(const Gfid& gfid) {
 
 Errno Checksums::remove_all() {
   damage_.assign({});
+  unconfirmed_.assign({});
   unprotected_files = 0;
   Files evicted;
   {

@@ -32,6 +32,8 @@ class Checksums {
   const Log& log() const { return log_; }
   Epochs& epochs() { return epochs_; }
   DamageList& damage() { return damage_; }
+  /// The blocks and files that the self-heal daemon is to compare with the other bricks.
+  DamageList& unconfirmed() { return unconfirmed_; }
 
   /// Returns the one object for the file. The inode number tells a file that is unlinked but open
   /// from a new one with the same gfid.
@@ -69,6 +71,11 @@ class Checksums {
   /// Creates the directories of such a path.
   Errno make_directories(const std::string& path) const;
 
+  /// Other bricks have replicas or fragments of the files.
+  std::atomic<bool> has_peers = false;
+  /// The index of recent changes has a durable entry for each file that is overwritten. It is
+  /// cleared before the index is given up.
+  std::atomic<bool> has_index = false;
   /// The files that have lost their checksums to an error, or could not get any.
   std::atomic<std::uint64_t> unprotected_files = 0;
   /// Called, on any thread, when a file gets its first bad block. Set it before the first fop.
@@ -85,7 +92,7 @@ class Checksums {
   const Log& log_;
   Epochs epochs_;
   std::vector<Gfid> reserved_;  ///< Guarded by mutex_.
-  DamageList damage_;
+  DamageList damage_, unconfirmed_;
   std::mutex mutex_;
   Files files_;  ///< Most recently used first.
   std::unordered_multimap<Gfid, Files::iterator, GfidHash> by_gfid_;

@@ -49,6 +49,7 @@ class DamageList {
   /// True once after suspect or corrupt blocks have left the list.
   bool take_removal() { return has_removal_ && has_removal_.exchange(false); }
 
+  std::size_t ranges() const { return ranges_; }
   Contents contents() const;
   void assign(const Contents& contents);
 

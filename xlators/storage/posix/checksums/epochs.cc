@@ -16,8 +16,10 @@ namespace {
 
 constexpr std::size_t invalid_ranges_max = 16;
 /// A release discards a record of a later version, and so all checksums, before it changes a file.
-/// Version 1 does not maintain the lengths of files, and version 2 knows no computed stamps.
-constexpr int epoch_record_version = 3, epoch_record_version_without_lengths = 1;
+/// Version 1 does not maintain the lengths of files, version 2 knows no computed stamps, and
+/// version 3 knows only the long form of a file's record.
+constexpr int epoch_record_version = 4, epoch_record_version_with_computed = 3,
+              epoch_record_version_without_lengths = 1;
 
 }  // namespace
 
@@ -44,6 +46,23 @@ void Epochs::Record::invalidate_recent(Computed computed) {
   skip_recent();
 }
 
+bool Epochs::Record::invalidates(Stamp stamp) const {
+  return std::ranges::any_of(invalid, [&](const InvalidRange& range) {
+    return range.first <= stamp.epoch() && stamp.epoch() <= range.last &&
+           (!stamp.is_computed() || range.computed == Computed::invalid);
+  });
+}
+
+void Epochs::Record::invalidate_unlisted() {
+  if (unlisted_before == 0) return;
+  std::erase_if(invalid, [&](const InvalidRange& range) { return range.last < unlisted_before; });
+  if (invalid.size() == invalid_ranges_max)
+    invalid.front() = {.first = 0, .last = invalid.front().last};
+  else
+    invalid.insert(invalid.begin(), {.first = 0, .last = unlisted_before - 1});
+  unlisted_before = 0;
+}
+
 /// The checksums that have survived a kill in the page cache have now been synced, or lost.
 void Epochs::Record::decide_unsynced(Computed outcome) {
   for (InvalidRange& range : invalid)
@@ -64,7 +83,7 @@ std::optional<Epochs::Record> Epochs::read() const {
     return {};
   record.invalid.resize(ranges);
   for (InvalidRange& range : record.invalid) words >> range.first >> range.last;
-  if (version == epoch_record_version) {
+  if (version >= epoch_record_version_with_computed) {
     words >> record.cache_hash;
     for (InvalidRange& range : record.invalid) {
       unsigned computed = 0;
@@ -73,6 +92,7 @@ std::optional<Epochs::Record> Epochs::read() const {
       range.computed = static_cast<Computed>(computed);
     }
   }
+  if (version == epoch_record_version) words >> record.unlisted_before;
   if (!words || record.generation == 0 || record.epoch < unsynced_epochs) return {};
   return record;
 }
@@ -88,6 +108,7 @@ Errno Epochs::commit(Record record) {
   text += std::to_string(record.cache_hash);
   for (const InvalidRange& range : record.invalid)
     text += fmt::format(" {}", static_cast<unsigned>(range.computed));
+  text += fmt::format(" {}", record.unlisted_before);
   text.resize(disk_sector_bytes - 1, ' ');
   text += '\n';
   const Errno written = overwrite_sector(file_name, text, SyncPolicy::contents, directory_);
@@ -99,12 +120,15 @@ Errno Epochs::commit(Record record) {
 
 Errno Epochs::enable(std::uint32_t new_generation, const std::string& cache_epoch) {
   const std::lock_guard turn(transition_);
-  Record record =
-      read().value_or(Record{.generation = std::max(new_generation, 1u), .epoch = unsynced_epochs});
+  const std::optional<Record> stored_record = read();
+  Record record = stored_record.value_or(
+      Record{.generation = std::max(new_generation, 1u), .epoch = unsynced_epochs});
   const bool was_stopped = std::exchange(record.is_stopped, false);
   const bool lacks_lengths = std::exchange(record.lacks_lengths, false);
   const std::size_t cache_hash = std::hash<std::string>{}(cache_epoch);
   const bool has_same_cache = std::exchange(record.cache_hash, cache_hash) == cache_hash;
+  has_awaited_index_before_ = record.unlisted_before != 0;
+  if (stored_record && !was_stopped && !has_same_cache) record.unlisted_before = record.epoch + 1;
   if (was_stopped) {
     record.decide_unsynced(Computed::synced);
     record.skip_recent();
@@ -162,6 +186,7 @@ Errno Epochs::copy_to(int directory) {
   Record record = record_;
   record.is_stopped = !has_failed_sync_;
   record.cache_hash = 0;
+  record.invalidate_unlisted();  // the copy has no index
   return Epochs(directory).commit(std::move(record));
 }
 
@@ -173,10 +198,32 @@ Stamp Epochs::current() const {
 bool Epochs::is_valid(Stamp stamp) const {
   const std::lock_guard lock(mutex_);
   return is_enabled_ && stamp.generation == record_.generation && stamp.epoch() <= record_.epoch &&
-         std::ranges::none_of(record_.invalid, [&](const InvalidRange& range) {
-           return range.first <= stamp.epoch() && stamp.epoch() <= range.last &&
-                  (!stamp.is_computed() || range.computed == Computed::invalid);
-         });
+         stamp.epoch() >= record_.unlisted_before && !record_.invalidates(stamp);
+}
+
+bool Epochs::is_of_generation(Stamp stamp) const {
+  const std::lock_guard lock(mutex_);
+  return is_enabled_ && stamp.generation == record_.generation;
+}
+
+bool Epochs::precedes_crash(Stamp stamp) const {
+  const std::lock_guard lock(mutex_);
+  return !record_.invalid.empty() && stamp.epoch() <= record_.invalid.back().last &&
+         !record_.invalidates(stamp);
+}
+
+bool Epochs::awaits_index() const {
+  const std::lock_guard lock(mutex_);
+  return is_enabled_ && record_.unlisted_before != 0;
+}
+
+Errno Epochs::end_awaiting_index(bool is_complete) {
+  const std::lock_guard turn(transition_);
+  if (!is_enabled_) return Errno::ok;
+  Record record = record_;
+  if (!is_complete) record.invalidate_unlisted();
+  record.unlisted_before = 0;
+  return commit(std::move(record));
 }
 
 }  // namespace ashlar::posix

@@ -75,7 +75,20 @@ class Epochs {
   bool has_unchecked_changes() const { return unchecked_changes_ > 0; }
   /// The stamp for a change that begins now.
   Stamp current() const;
+  /// Whether the checksums of a file with this stamp must match its data.
   bool is_valid(Stamp stamp) const;
+  /// Whether they were kept up to date until a crash, if there was one.
+  bool is_of_generation(Stamp stamp) const;
+  /// Whether the file was not being changed at the last crash, but is older than that.
+  bool precedes_crash(Stamp stamp) const;
+
+  /// True from a power loss until end_awaiting_index(). No earlier stamp is valid meanwhile,
+  /// because the index of recent changes may stand in for a later one.
+  bool awaits_index() const;
+  /// Whether an earlier process has left that work unfinished.
+  bool has_awaited_index_before() const { return has_awaited_index_before_; }
+  /// Without `is_complete`, the earlier stamps stay invalid.
+  Errno end_awaiting_index(bool is_complete);
   /// True once after checksums have become invalid, or if files may lack a recorded length.
   bool take_invalidation() { return has_invalidated_.exchange(false); }
 
@@ -92,6 +105,9 @@ class Epochs {
     bool lacks_lengths = false;  ///< It was written by a release that records no lengths.
     std::size_t cache_hash = 0;  ///< Of the writer's cache epoch; 0 if that is unknown.
     std::vector<InvalidRange> invalid = {};
+    std::uint32_t unlisted_before = 0;  ///< See awaits_index(). 0 otherwise.
+    bool invalidates(Stamp stamp) const;
+    void invalidate_unlisted();
     /// Moves on so far that no existing stamp is recent any more.
     void skip_recent() { epoch += unsynced_epochs + 1; }
     void invalidate_recent(Computed computed);
@@ -105,7 +121,7 @@ class Epochs {
 
   const int directory_;
   std::mutex transition_;  ///< Held while the record is replaced, which waits for the disk.
-  bool has_failed_sync_ = false;
+  bool has_failed_sync_ = false, has_awaited_index_before_ = false;
   mutable std::mutex mutex_;
   Record record_;
   std::atomic<bool> is_enabled_ = false, has_invalidated_ = false;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <limits>
 #include <span>
@@ -13,11 +14,14 @@
 #include <utility>
 
 #include "core/runtime/invariant.h"
+#include "core/runtime/reached.h"
+#include "xlators/storage/posix/checksums/block_reader.h"
 
 namespace ashlar::posix {
 namespace {
 
 using block_checksums::blocks_in_xattr;
+using block_checksums::write_sums;
 
 /// Ashlar and GlusterFS both hide names of this pattern from clients, heal and rebalance.
 constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
@@ -25,18 +29,7 @@ constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
 constexpr const char* bad_file_xattr = "trusted.bit-rot.bad-file";
 constexpr const char* signature_xattr = "trusted.bit-rot.signature";
 
-/// Set in the stored epoch. An xattr without it lacks the field for the length.
-constexpr std::uint32_t has_length_field = 1u << 31;
-
-constexpr std::size_t sum_bytes = sizeof(std::uint32_t);
 constexpr std::uint64_t sums_per_write = 16384;
-
-Errno write_sums(int fd, std::uint64_t first_block, std::span<const std::byte> bytes) {
-  errno = ENOSPC;  // the cause of a short write
-  const auto offset = static_cast<off_t>(first_block * sum_bytes);
-  return ::pwrite(fd, bytes.data(), bytes.size(), offset) == std::ssize(bytes) ? Errno::ok
-                                                                               : last_errno();
-}
 
 Errno zero_sums(int fd, bitrot::Blocks blocks) {
   struct stat st{};
@@ -85,17 +78,10 @@ FileChecksums::Lock::~Lock() {
 // --- Reading ------------------------------------------------------------------------------------
 
 Result<FileChecksums::Record> FileChecksums::read_record(const Node& node) {
-  std::array<char, sizeof(Record)> bytes{};
+  std::array<char, Record::stored_bytes_max> bytes{};
   const ssize_t got = node.get_xattr(checksums_xattr, bytes.data(), bytes.size());
   if (got < 0 && got != -ENODATA && got != -ERANGE) return fail(static_cast<Errno>(-got));
-  if ((std::bit_cast<Record>(bytes).stamp.marked_epoch & has_length_field) == 0) {
-    const std::span rest = std::span(bytes).subspan(sizeof(Stamp));
-    std::shift_right(rest.begin(), rest.end(), sizeof(Record::length_plus_one));
-    std::ranges::fill(rest.first(sizeof(Record::length_plus_one)), '\0');
-  }
-  auto record = std::bit_cast<Record>(bytes);
-  record.stamp.marked_epoch &= ~has_length_field;
-  return record;
+  return Record::decode({bytes.data(), bytes.size()});
 }
 
 Errno FileChecksums::load(const Node& node) {
@@ -107,15 +93,13 @@ Errno FileChecksums::load(const Node& node) {
   if (!stored) return stored.error().code;
   is_stored_ = owner_.epochs().is_valid(record_.stamp);
   Errno outcome = Errno::ok;
-  if (!is_stored_)
-    outcome = adopt_bad_file_mark(node);
-  else if (record_.has_file != 0)
-    outcome = open_file(node);
+  if (known_blocks() > 0 && record_.has_file) outcome = open_file(node);
+  if (outcome == Errno::ok && !is_stored_) outcome = adopt_bad_file_mark(node);
   is_loaded_ = outcome == Errno::ok;
   return outcome;
 }
 
-/// A checksum file begins with the inode number of its file.
+/// A checksum file begins with the inode number of its file. A crash can lose a new one.
 Errno FileChecksums::open_file(const Node& node) {
   Descriptor file(::openat(owner_.brick().private_dir(), Checksums::path_of(gfid_).c_str(),
                            O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NOATIME));
@@ -123,10 +107,43 @@ Errno FileChecksums::open_file(const Node& node) {
   const bool is_read = file && ::pread(file.get(), &ino, sizeof ino, 0) >= 0;
   const Errno cause = is_read ? Errno::stale : last_errno();
   if (!is_read && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) return cause;
-  if (ino == ino_)
+  if (ino == ino_) {
     file_ = std::make_shared<const Descriptor>(std::move(file));
-  else
+    if (owner_.epochs().precedes_crash(record_.stamp))
+      discard_after(node, drop_sums_of_lost_appends(node));
+  } else if (covered_blocks() == 0) {
+    enter_doubt();
+    record_.has_file = false;
+  } else {
     discard_after(node, cause);
+  }
+  return Errno::ok;
+}
+
+/// Recovers the checksums of the first blocks from their data. If several of them differ from what
+/// was folded, nothing shows which ones, so all count as bad. No change of them is in progress.
+Errno FileChecksums::unfold(const Node& node) {
+  if (!record_.folded) return Errno::ok;
+  const IoBuf buffer = IoBuf::allocate(blocks_in_xattr * bitrot::block_bytes);
+  const std::uint64_t length = record_.length_plus_one - 1;  // the largest number if it is unknown
+  BlockReader reader(node);
+  HeadSums found{};
+  const ssize_t got = reader.read(buffer.bytes(), 0);
+  if (got < 0 && got != -EIO) return static_cast<Errno>(-got);
+  const std::uint64_t bytes = got < 0 ? buffer.size() : static_cast<std::uint64_t>(got);
+  const std::uint64_t blocks = std::min(
+      Blocks::of_bytes(0, record_.length_plus_one != 0 ? length : bytes).end, blocks_in_xattr);
+  if (got >= 0)
+    std::ranges::copy(block_checksums::of_blocks(buffer.bytes().first(std::min(bytes, length))),
+                      found.begin());
+  else
+    for (std::uint64_t block = 0; block < blocks; ++block)
+      found[block] = reader.sum_of(block).value_or(missing_sum);
+  const std::optional<HeadSums> sums = std::exchange(record_.folded, {})->unfold(found);
+  if (sums && *sums != found) reached("brick: folded checksums locate a bad block");
+  record_.sums = sums.value_or(HeadSums{});
+  // A disk error may be temporary, and must not make a block bad for good.
+  if (!sums) std::fill_n(record_.sums.begin(), blocks, got < 0 ? missing_sum : bad_sum);
   return Errno::ok;
 }
 
@@ -154,6 +171,13 @@ std::uint64_t FileChecksums::covered_blocks() const {
   return record_.renewed_up_to == 0 ? Blocks::infinity : record_.renewed_up_to - 1;
 }
 
+/// The blocks that have checksums or hints.
+std::uint64_t FileChecksums::known_blocks() const {
+  const bool has_all = record_.renewed_up_to == 0 || record_.has_hints;
+  return has_all && owner_.epochs().is_of_generation(record_.stamp) ? Blocks::infinity
+                                                                    : covered_blocks();
+}
+
 Result<std::uint64_t> FileChecksums::covered(const Node& node) {
   const std::lock_guard lock(mutex_);
   if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
@@ -163,7 +187,8 @@ Result<std::uint64_t> FileChecksums::covered(const Node& node) {
 Result<FileChecksums::Sums> FileChecksums::get(const Node& node, Blocks blocks) {
   std::unique_lock lock(mutex_);
   if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
-  blocks.end = std::min(blocks.end, covered_blocks());
+  blocks.end = std::min(blocks.end, known_blocks());
+  if (blocks.overlaps({0, blocks_in_xattr})) TRY_VOID(as_result(unfold(node)));
   Sums sums(blocks.count());
   std::size_t done = 0;
   for (; done < sums.size() && blocks.first + done < blocks_in_xattr; ++done)
@@ -190,22 +215,35 @@ SharedFd FileChecksums::checksum_file(const Node& node) {
 void FileChecksums::restart(bool is_complete) {
   const bool is_valid = owner_.epochs().is_valid(record_.stamp);
   record_ = {.stamp = is_valid ? record_.stamp : owner_.epochs().current(),
-             .renewed_up_to = is_complete ? 0u : 1u};
+             .renewed_up_to = is_complete ? 0u : 1u,
+             .is_confirmed = is_complete};
   file_.reset();
   is_stored_ = false;
 }
 
+/// The index has no durable entry for an append, so the record must be able to undo its checksums.
+bool FileChecksums::may_rely_on_index() const {
+  const bool knows_end =
+      record_.length_plus_one != 0 && (record_.tail_sum || !record_.tail_block());
+  return owner_.has_index && knows_end;
+}
+
 /// An overwritten block can reach the disk before any xattr does. So the disk must already have a
 /// stamp that an unclean stop would invalidate. The checkpoints ensure that for a file that is
-/// changed in every epoch; any other file waits for the journal here.
-Errno FileChecksums::update_stamp(const Node& node) {
+/// changed in every epoch. For any other file, its entry in the index of recent changes stands in
+/// for the stamp, or else it waits for the journal here.
+Errno FileChecksums::update_stamp(const Node& node, bool changes_data) {
+  const Epochs& epochs = owner_.epochs();
   for (;;) {
-    const Stamp now = owner_.epochs().current(), old = record_.stamp;
-    if (old.marked_epoch == now.marked_epoch || !owner_.epochs().is_valid(old)) return Errno::ok;
+    const Stamp now = epochs.current(), old = record_.stamp;
+    if (old.marked_epoch == now.marked_epoch || !epochs.is_of_generation(old)) return Errno::ok;
+    const bool was_valid = epochs.is_valid(old);
+    if (!was_valid) enter_doubt();
     record_.stamp = now;
     Errno outcome = store(node);
+    const bool needs_commit = was_valid && old.epoch() + 1 < epochs.current().epoch();
     // An fsync of the file would take the report of a write-back error away from its writer.
-    if (outcome == Errno::ok && old.epoch() + 1 < owner_.epochs().current().epoch())
+    if (outcome == Errno::ok && needs_commit && !(changes_data && may_rely_on_index()))
       outcome = owner_.brick().commit_metadata();
     if (outcome == Errno::ok) continue;
     record_.stamp = old;
@@ -214,13 +252,13 @@ Errno FileChecksums::update_stamp(const Node& node) {
 }
 
 Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& node, Lock& lock,
-                                                                 bool needs_size) {
+                                                                 ChangeKind kind) {
   const std::lock_guard guard(mutex_);
   const bool is_alone = changes_++ == 0 && !owner_.epochs().has_unchecked_changes();
   lock.is_changing_ = true;
   struct stat st{};
   st.st_size = std::numeric_limits<off_t>::max();
-  if (needs_size) {
+  if (kind.needs_size) {
     if (const Errno found = node.stat(st); found != Errno::ok) return fail(found);
     if (!S_ISREG(st.st_mode)) return std::nullopt;
   }
@@ -233,26 +271,32 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
     restart(true);
     record_.length_plus_one = 1;
   }
-  if (const Errno stamped = update_stamp(node); stamped != Errno::ok) return fail(stamped);
-  if (covered_blocks() == 0) return std::nullopt;
+  const std::uint64_t first = kind.appends
+                                  ? static_cast<std::uint64_t>(st.st_size) / bitrot::block_bytes
+                                  : lock.place_->first;
+  if (known_blocks() > 0 && !kind.empties_file && first < blocks_in_xattr)
+    TRY_VOID(as_result(unfold(node)));
+  TRY_VOID(as_result(update_stamp(node, !kind.is_only_of_checksums)));
+  if (known_blocks() == 0) return std::nullopt;
   return static_cast<std::uint64_t>(st.st_size);
 }
 
 Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {
   const std::lock_guard lock(mutex_);
-  if (covered_blocks() == 0) is_loaded_ = false;  // to look for GlusterFS's mark again
+  const auto has_record = [&] { return owner_.epochs().is_of_generation(record_.stamp); };
+  if (!has_record()) is_loaded_ = false;  // to look for GlusterFS's mark again
   if (const Errno loaded = load(node); loaded != Errno::ok) return fail(loaded);
-  if (covered_blocks() == 0) restart(false);
-  if (const Errno stamped = update_stamp(node); stamped != Errno::ok) return fail(stamped);
+  if (!has_record()) restart(false);
+  TRY_VOID(as_result(update_stamp(node, false)));
   return covered_blocks();
 }
 
+/// Only checksums that match the data can be recovered from it.
 Errno FileChecksums::store(const Node& node) {
-  Record record = record_;
-  record.stamp.marked_epoch |= has_length_field;
-  std::string_view bytes(reinterpret_cast<const char*>(&record), sizeof record);
-  bytes = bytes.substr(0, bytes.find_last_not_of('\0') + 1);
-  const Errno stored = node.set_xattr(checksums_xattr, bytes, 0);
+  const bool may_fold = !std::ranges::contains(record_.sums, bad_sum) &&
+                        !std::ranges::contains(record_.sums, missing_sum) &&
+                        known_bad({0, blocks_in_xattr}).empty();
+  const Errno stored = node.set_xattr(checksums_xattr, record_.encode(may_fold), 0);
   is_stored_ = stored == Errno::ok;
   return stored;
 }
@@ -270,16 +314,21 @@ Errno FileChecksums::create_file() {
   if (!file && errno == EEXIST && ::unlinkat(directory, path.c_str(), 0) == 0) file = create();
   if (!file && errno == ENOENT && owner_.make_directories(path) == Errno::ok) file = create();
   if (!file) return last_errno();
-  const std::uint64_t ino = ino_;
-  const Errno written = write_sums(file.get(), 0, std::as_bytes(std::span(&ino, 1)));
+  const Errno written =
+      write_sums(file.get(), 0, std::bit_cast<std::array<std::uint32_t, 2>>(std::uint64_t{ino_}));
   if (written != Errno::ok) return written;
   file_ = std::make_shared<const Descriptor>(std::move(file));
-  record_.has_file = 1;
+  record_.has_file = true;
   return Errno::ok;
 }
 
 Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
                                 std::span<const std::uint32_t> sums, bool is_record_changed) {
+  invariant(!record_.folded || first >= blocks_in_xattr || sums.empty(),
+            "the first checksums are unfolded before they change");
+  if (const auto tail = record_.tail_block(); tail && *tail >= first && *tail - first < sums.size())
+    is_record_changed |=
+        std::exchange(record_.tail_sum, sums[*tail - first]) != sums[*tail - first];
   for (; first < blocks_in_xattr && !sums.empty(); ++first, sums = sums.subspan(1))
     is_record_changed |= std::exchange(record_.sums[first], sums.front()) != sums.front();
   Errno outcome = Errno::ok;
@@ -287,21 +336,22 @@ Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
     outcome = create_file();
     is_record_changed = true;
   }
-  if (file_ && !sums.empty()) outcome = write_sums(file_->get(), first, std::as_bytes(sums));
+  if (file_ && !sums.empty()) outcome = write_sums(file_->get(), first, sums);
   return outcome == Errno::ok && (is_record_changed || !is_stored_) ? store(node) : outcome;
 }
 
 void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums) {
   std::unique_lock lock(mutex_);
   const auto covered =
-      std::span(sums).first(Blocks{first, std::min(first + sums.size(), covered_blocks())}.count());
+      std::span(sums).first(Blocks{first, std::min(first + sums.size(), known_blocks())}.count());
   if (covered.empty()) return;
-  if (first < blocks_in_xattr || !file_ || !is_stored_)
+  const bool has_tail = record_.tail_block().value_or(Blocks::infinity) < first + sums.size();
+  if (first < blocks_in_xattr || has_tail || !file_ || !is_stored_)
     return discard_after(node, store_sums(node, first, covered, false));
   // The record stays as it is, so changes of other blocks need not wait for this write.
   const SharedFd file = file_;
   lock.unlock();
-  const Errno written = write_sums(file->get(), first, std::as_bytes(covered));
+  const Errno written = write_sums(file->get(), first, covered);
   if (written == Errno::ok) return;
   lock.lock();
   if (file == file_) discard_after(node, written);
@@ -309,41 +359,55 @@ void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums)
 
 void FileChecksums::clear(const Node& node, Blocks blocks) {
   const std::lock_guard lock(mutex_);
-  if (covered_blocks() == 0) return;
-  const Blocks in_xattr{blocks.first, std::min(blocks.end, blocks_in_xattr)};
-  const Blocks in_file{std::max(blocks.first, blocks_in_xattr), blocks.end};
-  Errno outcome = store_sums(node, in_xattr.first, Sums(in_xattr.count()), false);
-  if (outcome == Errno::ok && file_ && in_file.count() > 0)
-    outcome = zero_sums(file_->get(), in_file);
-  discard_after(node, outcome);
+  if (known_blocks() > 0) discard_after(node, store_zeros(node, blocks));
 }
 
+Errno FileChecksums::store_zeros(const Node& node, Blocks blocks) {
+  const Blocks in_xattr{blocks.first, std::min(blocks.end, blocks_in_xattr)};
+  const Blocks in_file{std::max(blocks.first, blocks_in_xattr), blocks.end};
+  bool is_record_changed = false;
+  if (in_xattr.count() == blocks_in_xattr)
+    is_record_changed = std::exchange(record_.folded, {}).has_value();
+  if (const auto tail = record_.tail_block(); tail && blocks.overlaps({*tail, *tail + 1}))
+    is_record_changed |= std::exchange(record_.tail_sum, 0u) != 0u;
+  const Errno stored = store_sums(node, in_xattr.first, Sums(in_xattr.count()), is_record_changed);
+  return stored == Errno::ok && file_ && in_file.count() > 0 ? zero_sums(file_->get(), in_file)
+                                                             : stored;
+}
+
+/// A new last block has zeros until put() says otherwise.
 void FileChecksums::set_length(std::uint64_t length, bool is_truncation) {
   const std::lock_guard lock(mutex_);
   const bool grows = record_.length_plus_one != 0 && length >= record_.length_plus_one;
   if (covered_blocks() != Blocks::infinity || !(grows || is_truncation)) return;
+  const std::optional<std::uint64_t> tail = record_.tail_block();
+  const bool had_length = record_.length_plus_one != 0;
   if (std::exchange(record_.length_plus_one, length + 1) != length + 1) is_stored_ = false;
+  if (record_.tail_block() != tail)
+    record_.tail_sum = had_length ? std::optional(0u) : std::nullopt;
 }
 
-void FileChecksums::extend(const Node& node, const Sums& sums,
+void FileChecksums::extend(const Node& node, const Sums& sums, const Sums& hints,
                            std::optional<std::uint64_t> length) {
   const std::lock_guard lock(mutex_);
-  if (record_.renewed_up_to == 0) return;
+  if (record_.renewed_up_to == 0 || !owner_.epochs().is_valid(record_.stamp)) return;
   const std::uint64_t first = record_.renewed_up_to - 1;
+  // A hole stays one in the checksum file.
+  const bool has_them =
+      hints.empty() ? std::ranges::all_of(sums, [](auto sum) { return sum == 0; }) : sums == hints;
+  Errno outcome = first < blocks_in_xattr ? unfold(node) : Errno::ok;
+  if (outcome == Errno::ok && length && record_.has_hints)
+    outcome = store_zeros(node, {first + sums.size(), Blocks::infinity});
   record_.renewed_up_to = length ? 0 : record_.renewed_up_to + sums.size();
   if (length) {
     record_.length_plus_one = *length + 1;
+    record_.has_hints = false;
+    record_.tail_sum = sums.empty() ? std::nullopt : std::optional(sums.back());
     // The xattr is written after the checksum file, and the next change first removes this bit.
     record_.stamp.marked_epoch |= Stamp::computed_bit;
   }
-  // A hole stays one in the checksum file.
-  const bool is_hole = std::ranges::all_of(sums, [](std::uint32_t sum) { return sum == 0; });
-  discard_after(node, is_hole ? store(node) : store_sums(node, first, sums, true));
-}
-
-void FileChecksums::invalidate(const Node& node, Errno cause) {
-  const std::lock_guard lock(mutex_);
-  if (load(node) != Errno::ok || covered_blocks() > 0) discard_after(node, cause);
+  if (outcome == Errno::ok) outcome = has_them ? store(node) : store_sums(node, first, sums, true);
+  discard_after(node, outcome);
 }
 
 /// The removal is durable before the file is changed without a stamp.
@@ -390,6 +454,8 @@ void FileChecksums::report_mismatch(Blocks blocks) {
 }
 
 void FileChecksums::report_good(const Node& node, Blocks blocks, bool is_repair) const {
+  owner_.unconfirmed().remove(
+      gfid_, {blocks.first, std::min(blocks.end, bitrot::whole_file_block.first)}, false);
   if (!owner_.damage().remove(gfid_, blocks, is_repair)) return;
   owner_.log().info("<gfid:{}> has no bad blocks any more", gfid_.text());
   if (const Errno removed = remove_bad_file_mark(owner_.brick(), gfid_, node); removed != Errno::ok)
@@ -402,6 +468,12 @@ Errno FileChecksums::accept(const Node& node) {
   const std::lock_guard lock(mutex_);
   Errno outcome = remove_bad_file_mark(owner_.brick(), gfid_, node);
   if (outcome == Errno::ok) outcome = discard(node);
+  if (outcome == Errno::ok) {
+    const Epochs::Change running(owner_.epochs());
+    restart(false);
+    record_.is_confirmed = is_loaded_ = true;
+    outcome = store(node);
+  }
   if (outcome == Errno::ok) owner_.damage().remove(gfid_, {}, false);
   return outcome;
 }

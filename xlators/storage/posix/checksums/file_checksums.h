@@ -2,7 +2,6 @@
 // docs/internals/checksums.md.
 #pragma once
 
-#include <array>
 #include <condition_variable>
 #include <cstdint>
 #include <list>
@@ -12,10 +11,13 @@
 
 #include "protocol/block_checksums.h"
 #include "xlators/storage/posix/checksums/checksums.h"
+#include "xlators/storage/posix/checksums/record.h"
 
 namespace ashlar::posix {
 
 /// The checksums cover a prefix of the file: all of it, except while the scrubber computes them.
+/// After a crash they are in doubt: they cover nothing, but remain as hints. A block that matches
+/// its hint is good, and any other is unconfirmed.
 /// If they cannot be read or stored, the file loses them and stays usable.
 ///
 /// Any thread. Everything may block. `node` is the file.
@@ -25,8 +27,8 @@ class FileChecksums {
   using Sums = block_checksums::Sums;
 
   /// Stands in for the checksum of a corrupt block whose right content is unknown.
-  static constexpr std::uint32_t bad_sum = 0xbadb10c5;
-  /// Stands in for the checksum of a block that the scrubber could not read. Any content matches.
+  static constexpr std::uint32_t bad_sum = bitrot::bad_sum;
+  /// Stands in for the checksum of an unconfirmed block, or of one that the scrubber cannot read.
   static constexpr std::uint32_t missing_sum = 0xab5e27ed;
 
   /// Exclusive use of some blocks, first come first served.
@@ -48,36 +50,58 @@ class FileChecksums {
       : owner_(owner), gfid_(gfid), ino_(ino) {}
   const Gfid& gfid() const { return gfid_; }
   ino_t ino() const { return ino_; }
+  bool has_peers() const { return owner_.has_peers; }
 
-  /// Returns the number of blocks that have checksums; Blocks::infinity for all.
+  /// Returns the number of blocks that must match their checksums; Blocks::infinity for all.
   /// cost  none; up to 3 syscalls at the first use. errors  the file system's
   Result<std::uint64_t> covered(const Node& node);
-  /// Returns the checksums of those of `blocks` that have one.
-  /// cost  as covered(), and 1 syscall beyond the first blocks
+  /// Returns the checksums or hints of those of `blocks` that have one.
+  /// cost  as covered(); 1 syscall beyond the first blocks, and 1 for the first use of these
   Result<Sums> get(const Node& node, Blocks blocks);
   /// Null unless the file has one and is covered completely.
   SharedFd checksum_file(const Node& node);
 
+  struct ChangeKind {
+    /// Without it, the file must be a regular one that has had data, and its size is given as the
+    /// largest possible.
+    bool needs_size = true;
+    bool appends = false, empties_file = false;
+    bool is_only_of_checksums = false;
+  };
   /// Call this before a change of the locked blocks, within an Epochs::Change. Returns the file's
   /// size, or nothing if it has no checksums. An empty file gets them here.
-  /// Without `needs_size`, the file must be a regular one that has had data, and the size is given
-  /// as the largest possible.
-  /// cost  1 syscall for the size; 1 for the first change in an epoch, and a commit of the journal
-  ///       if the file had none in the previous epoch
-  Result<std::optional<std::uint64_t>> begin_change(const Node& node, Lock& lock, bool needs_size);
+  /// cost  1 syscall for the size; 1 for the first change in an epoch. Without an index of recent
+  ///       changes, a commit of the journal if the file had no change in the previous epoch
+  Result<std::optional<std::uint64_t>> begin_change(const Node& node, Lock& lock, ChangeKind kind);
   /// As begin_change, for the scrubber, which has locked the whole file. Returns as covered().
   Result<std::uint64_t> begin_renewal(const Node& node);
-  /// Stores checksums from the block `first` on, as far as the file is covered.
+  /// Stores checksums from the block `first` on, as far as the file has checksums or hints.
   void put(const Node& node, std::uint64_t first, const Sums& sums);
   /// As put, for blocks of zeros.
   void clear(const Node& node, Blocks blocks);
   /// Appends checksums to the covered prefix. `length` is given if they reach the end of the file.
-  void extend(const Node& node, const Sums& sums, std::optional<std::uint64_t> length);
+  /// hints  what get() returns for these blocks
+  void extend(const Node& node, const Sums& sums, const Sums& hints,
+              std::optional<std::uint64_t> length);
   /// Records the length after a truncation, or else that the file has at least this length. The
   /// next put() or clear() stores it.
   void set_length(std::uint64_t length, bool is_truncation);
-  /// Discards the checksums, because an error has made them unreliable. The damage list stays.
-  void invalidate(const Node& node, Errno cause);
+
+  // file_doubt.cc
+  /// Makes hints of the checksums. The caller has locked the whole file, and commits the journal.
+  Errno doubt(const Node& node);
+  /// The same, durably, because an error has made them unreliable. The damage list stays.
+  void doubt_after(const Node& node, Errno cause);
+  /// Whether other bricks have the file, and it may have had damage before it got its checksums.
+  bool awaits_confirmation(const Node& node);
+  /// Returns a checksum for each of `blocks`, which the caller has locked.
+  Result<Sums> get_for_clone(const Node& node, Blocks blocks);
+  /// Asks the self-heal daemon to compare the blocks with those of the other bricks.
+  void report_unconfirmed(Blocks blocks) const;
+  /// See bitrot::Request.
+  Errno confirm(const Node& node, std::uint64_t first, const Sums& sums);
+  Errno confirm_all(const Node& node);
+  Errno keep_outvoted(const Node& node, std::uint64_t block);
 
   // file_length.cc
   /// Whether the cached record has nothing against this size. Never waits.
@@ -101,18 +125,11 @@ class FileChecksums {
   /// unsynced changes.
   void report_mismatch(Blocks blocks);
   void report_good(const Node& node, Blocks blocks, bool is_repair) const;
-  /// Discards the checksums and the known damage.
+  /// Discards the checksums and the known damage. The next ones need no confirmation.
   Errno accept(const Node& node);
 
  private:
-  /// The value of the xattr, which is stored without its trailing zero bytes.
-  struct Record {
-    Stamp stamp;
-    std::uint64_t length_plus_one = 0;  ///< 0 if the length of the file is unknown.
-    std::array<std::uint32_t, block_checksums::blocks_in_xattr> sums{};
-    std::uint64_t has_file = 0;
-    std::uint64_t renewed_up_to = 0;  ///< 1 + the covered blocks; 0 if all are.
-  };
+  using Record = ChecksumRecord;
 
   static Result<Record> read_record(const Node& node);
   Errno change_length(const Node& node, std::uint64_t size, std::uint64_t length) const;
@@ -122,12 +139,18 @@ class FileChecksums {
   Errno load(const Node& node);
   Errno open_file(const Node& node);
   Errno adopt_bad_file_mark(const Node& node);
+  Errno drop_sums_of_lost_appends(const Node& node);
+  Errno unfold(const Node& node);
   std::uint64_t covered_blocks() const;
+  std::uint64_t known_blocks() const;
+  void enter_doubt();
+  bool may_rely_on_index() const;
   void restart(bool is_complete);
-  Errno update_stamp(const Node& node);
+  Errno update_stamp(const Node& node, bool changes_data);
   Errno store(const Node& node);
   Errno store_sums(const Node& node, std::uint64_t first, std::span<const std::uint32_t> sums,
                    bool is_record_changed);
+  Errno store_zeros(const Node& node, Blocks blocks);
   Errno create_file();
   Errno discard(const Node& node);
   void discard_after(const Node& node, Errno cause);

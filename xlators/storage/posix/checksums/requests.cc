@@ -4,6 +4,7 @@
 #include "xlators/storage/posix/checksums/file_checksums.h"
 #include "xlators/storage/posix/checksums/scrubber.h"
 #include "xlators/storage/posix/posix.h"
+#include "xlators/storage/posix/snapshots/capture.h"
 
 namespace ashlar::posix {
 namespace {
@@ -17,6 +18,35 @@ Result<Void> accept_damage(Checksums& checksums, const Gfid& gfid) {
   if (outcome != Errno::ok) return fail(outcome);
   checksums.log().warning("the damage of <gfid:{}> is accepted", gfid.text());
   return Void{};
+}
+
+/// Serves the requests with which the self-heal daemon confirms checksums. Blocks.
+Errno serve_confirmation(Checksums& checksums, bitrot::Request request, const Dict& xdata) {
+  using bitrot::Request;
+  const Gfid gfid = xdata.get_gfid(bitrot::gfid_key).value_or(Gfid::null());
+  if (!checksums.epochs().is_enabled()) return Errno::ok;
+  if (request == Request::postpone) checksums.unconfirmed().remove(gfid, {}, false);
+  if (request == Request::confirm_file)
+    checksums.unconfirmed().remove(gfid, bitrot::whole_file_block, false);
+  const Node handle = checksums.brick().handle(gfid);
+  struct stat st{};
+  const Errno found = handle.stat(st);
+  if (found == Errno::noent) checksums.unconfirmed().remove(gfid, {}, false);
+  if (found != Errno::ok || request == Request::postpone) return found;
+  if (!S_ISREG(st.st_mode)) return Errno::inval;
+  const std::shared_ptr<FileChecksums> file = checksums.of(gfid, st.st_ino);
+  if (request == Request::confirm_file) return file->confirm_all(handle);
+  if (request == Request::check_computed)
+    return file->covered(handle) == bitrot::Blocks::infinity ? Errno::ok : Errno::again;
+  const auto first = static_cast<std::uint64_t>(xdata.get_int(bitrot::first_key).value_or(0));
+  if (first >= bitrot::whole_file_block.first) return Errno::inval;
+  if (request == Request::outvote) return file->keep_outvoted(handle, first);
+  block_checksums::Sums sums = bitrot::sums_in(xdata);
+  // The daemon may have read a longer replica.
+  const std::uint64_t end = bitrot::Blocks::of_bytes(0, static_cast<std::uint64_t>(st.st_size)).end;
+  checksums.unconfirmed().remove(gfid, {end, bitrot::whole_file_block.first}, false);
+  sums.resize(std::min(sums.size(), bitrot::Blocks{first, end}.count()));
+  return sums.empty() ? Errno::ok : file->confirm(handle, first, sums);
 }
 
 /// The scrubber has listed the file only if its handle was left.
@@ -33,7 +63,7 @@ void count_restored_name(Checksums& checksums, const Gfid& gfid) {
 std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ipc& op) {
   using bitrot::Request;
   const auto request = static_cast<Request>(op.op);
-  if (request < Request::list_damage || request > Request::name_restored) return std::nullopt;
+  if (request < Request::list_damage || request > Request::postpone) return std::nullopt;
   Checksums& checksums = brick_->checksums();
   Ipc::Reply reply;
   switch (request) {
@@ -45,7 +75,22 @@ std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ip
         });
       reply.xdata.set_bytes(bitrot::damage_key,
                             bitrot::encode(checksums.damage().contents().damage));
+      reply.xdata.set_bytes(bitrot::unconfirmed_key,
+                            bitrot::encode(checksums.unconfirmed().contents().damage));
       break;
+    case Request::confirm:
+    case Request::confirm_file:
+    case Request::check_computed:
+    case Request::outvote:
+    case Request::postpone: {
+      // A snapshot copies the checksums too, so they must not change while it preserves files.
+      if (request == Request::confirm && capture_ && capture_->is_preserving())
+        return raise(Errno::busy, "a snapshot is being taken");
+      const Errno served =
+          offload([&] { return serve_confirmation(checksums, request, op.xdata); }, call.priority);
+      if (served != Errno::ok) return raise(served);
+      break;
+    }
     case Request::last_scrub:
       reply.xdata.set_uint(bitrot::scrub_key, scrubber_->last_scrub());
       break;
@@ -67,7 +112,10 @@ std::optional<Result<Ipc::Reply>> Posix::serve_bitrot(const Call& call, const Ip
     case Request::checkpoint:
     case Request::failed_checkpoint: {
       if (request == Request::checkpoint) changed_files_.end_checkpoint();
-      if (!checksums.epochs().is_enabled()) break;
+      // An epoch lasts as long as a period of the index of recent changes, which relies on that.
+      const bool ends_epoch =
+          std::exchange(has_begun_period_, false) || request == Request::failed_checkpoint;
+      if (!checksums.epochs().is_enabled() || !ends_epoch) break;
       const Errno stored =
           offload([&] { return checksums.epochs().advance(request == Request::checkpoint); });
       if (stored != Errno::ok) return raise(stored, "cannot write the epoch of the checksums");

@@ -60,33 +60,55 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
   return disk;
 }
 
+/// Returns the checksum that a block gets, of which the disk has `found`. A block that differs from
+/// its hint was being written at a crash, or is corrupt. Only other bricks can tell which.
+std::uint32_t renewed_sum(const Checksums& checksums, std::uint32_t found,
+                          std::optional<std::uint32_t> hint, bool is_known_bad) {
+  if (is_known_bad) return hint.value_or(FileChecksums::bad_sum);
+  return hint && *hint != found && checksums.has_peers ? FileChecksums::missing_sum : found;
+}
+
 /// Extends the part of the file that has checksums.
-Result<DiskSums> renew_step(Epochs& epochs, FileChecksums& file, const Node& node) {
-  const Epochs::Change running(epochs);
+Result<DiskSums> renew_step(Checksums& checksums, FileChecksums& file, const Node& node) {
+  const Epochs::Change running(checksums.epochs());
   const FileChecksums::Lock lock(file, {});
   TRY(const std::uint64_t first, file.begin_renewal(node));
   if (first == Blocks::infinity) return DiskSums{};
   TRY(DiskSums disk, sums_on_disk(node, first));
-  for (const std::uint64_t block : file.known_bad({first, first + disk.sums.size()}))
-    disk.sums[block - first] = FileChecksums::bad_sum;
-  file.extend(node, disk.sums, disk.is_end_of_file ? std::optional(disk.file_bytes) : std::nullopt);
+  const Blocks blocks{first, first + disk.sums.size()};
+  TRY(const Sums hints, file.get(node, blocks));
+  const std::vector<std::uint64_t> bad = file.known_bad(blocks);
+  Sums sums(disk.sums.size());
+  for (std::size_t i = 0; i < sums.size(); ++i) {
+    const std::optional hint = i < hints.size() ? std::optional(hints[i]) : std::nullopt;
+    sums[i] =
+        renewed_sum(checksums, disk.sums[i], hint, std::ranges::binary_search(bad, first + i));
+    if (sums[i] == FileChecksums::missing_sum && sums[i] != disk.sums[i])
+      file.report_unconfirmed({first + i, first + i + 1});
+  }
+  file.extend(node, sums, hints,
+              disk.is_end_of_file ? std::optional(disk.file_bytes) : std::nullopt);
   for (const std::uint64_t block : disk.unreadable)
     file.report_bad({block, block + 1}, BlockFault::unreadable);
   if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");
   return disk;
 }
 
-/// Updates the damage list for each block from `first` on, and stores the checksums that were
-/// missing. The caller has locked the blocks.
-void record_faults(FileChecksums& file, const Node& node, std::uint64_t first, const Sums& stored,
-                   const DiskSums& disk) {
+/// Updates the lists for each block from `first` on. A brick without peers stores the checksums
+/// that were missing. The caller has locked the blocks.
+void record_faults(const Checksums& checksums, FileChecksums& file, const Node& node,
+                   std::uint64_t first, const Sums& stored, const DiskSums& disk) {
   for (std::size_t i = 0; i < stored.size(); ++i) {
     const Blocks block{first + i, first + i + 1};
     if (std::ranges::binary_search(disk.unreadable, block.first)) {
       file.report_bad(block, BlockFault::unreadable);
     } else if (stored[i] == disk.sums[i] || stored[i] == FileChecksums::missing_sum) {
-      if (stored[i] != disk.sums[i]) file.put(node, block.first, {disk.sums[i]});
       file.report_good(node, block, false);
+      if (stored[i] == disk.sums[i]) continue;
+      if (checksums.has_peers)
+        file.report_unconfirmed(block);
+      else
+        file.put(node, block.first, {disk.sums[i]});
     } else {
       file.report_mismatch(block);
     }
@@ -94,20 +116,21 @@ void record_faults(FileChecksums& file, const Node& node, std::uint64_t first, c
 }
 
 /// Compares one step from the block `first` on. Writers are locked out only to confirm a mismatch.
-Result<DiskSums> verify_step(FileChecksums& file, const Node& node, std::uint64_t first) {
+Result<DiskSums> verify_step(const Checksums& checksums, FileChecksums& file, const Node& node,
+                             std::uint64_t first) {
   std::optional<FileChecksums::Lock> lock;
   for (;; lock.emplace(file, Blocks{first, first + step_hole_blocks})) {
     TRY(DiskSums disk, sums_on_disk(node, first));
     const std::uint64_t end = first + disk.sums.size();
     TRY(const Sums stored, file.get(node, {first, end}));
     // The file may have lost its checksums meanwhile, and then nothing is known to be good.
-    if (stored.size() < disk.sums.size()) return disk;
+    if (stored.size() < disk.sums.size() || file.covered(node) != Blocks::infinity) return disk;
     if (stored == disk.sums && disk.unreadable.empty()) {
       file.report_good(node, {first, disk.is_end_of_file ? Blocks::infinity : end}, false);
       return disk;
     }
     if (!lock) continue;
-    record_faults(file, node, first, stored, disk);
+    record_faults(checksums, file, node, first, stored, disk);
     // The page cache may still have the good data, and would hide the damage from other readers.
     ::posix_fadvise(node.fd(), 0, 0, POSIX_FADV_DONTNEED);
     return disk;
@@ -185,17 +208,18 @@ Result<bool> ScrubPass::scrub_part(const Gfid& gfid, ScrubProgress& progress,
   checksums_.recheck_name(gfid);
   bool is_done = true;
   if (covered != Blocks::infinity) {
-    TRY(const DiskSums disk, renew_step(checksums_.epochs(), *file, node));
+    TRY(const DiskSums disk, renew_step(checksums_, *file, node));
     blocks_read += disk.sums.size();
     is_done = disk.is_end_of_file;
   } else if (verifies_) {
-    TRY(const DiskSums disk, verify_step(*file, node, progress.block));
+    TRY(const DiskSums disk, verify_step(checksums_, *file, node, progress.block));
     blocks_read += disk.sums.size();
     progress.block += disk.sums.size();
     is_done = disk.is_end_of_file;
   }
   if (!is_done) return false;
   if (const Errno added = file->add_missing_length(node); added != Errno::ok) return fail(added);
+  if (file->awaits_confirmation(node)) file->report_unconfirmed(bitrot::whole_file_block);
   ++progress.files;
   return true;
 }

@@ -19,6 +19,10 @@ constexpr const char* scrub_state_path = "checksums/scrub";
 constexpr int scrub_state_version = 1;
 /// Follows the damage list, and precedes the part of it that is only unreadable.
 constexpr std::string_view unreadable_heading = "unreadable\n";
+/// Comes last, and precedes the list of what is unconfirmed.
+constexpr std::string_view unconfirmed_heading = "unconfirmed\n";
+/// The renewal waits for the self-heal daemon while that list has more ranges.
+constexpr std::size_t unconfirmed_ranges_max = DamageList::ranges_max / 4;
 constexpr Nanos scrub_save_interval = std::chrono::seconds(5);
 constexpr Nanos scrub_sleep_min = std::chrono::milliseconds(10);
 
@@ -96,6 +100,8 @@ void Scrubber::start(const Options& options) {
 
 void Scrubber::configure(const Options& options) {
   is_wanted_ = options.has_checksums;
+  checksums_.has_peers = options.has_peers;
+  if (!options.has_peers) checksums_.unconfirmed().assign({});
   is_paused_ = options.is_scrub_paused;
   idle_factor_ = options.scrub_throttle == "lazy" ? 9 : options.scrub_throttle == "normal" ? 2 : 0;
   period_s_ = period_of(options.scrub_frequency);
@@ -155,11 +161,13 @@ void Scrubber::run() {
     if (!state_.scrub.is_running && lane_.wall_time().sec >= state_.due_from_s + period_s_)
       (void)start_scrub();  // cannot fail here
     if (lane_.now() >= saved_at_ + scrub_save_interval) save();
-    if (is_paused_ || (!state_.renewal.is_running && !state_.scrub.is_running))
+    const bool may_renew =
+        state_.renewal.is_running && checksums_.unconfirmed().ranges() <= unconfirmed_ranges_max;
+    if (is_paused_ || (!may_renew && !state_.scrub.is_running))
       wait(lane_.now() + scrub_save_interval);
-    else if (epochs.has_unchecked_changes())
+    else if (epochs.has_unchecked_changes() || epochs.awaits_index())
       wait(lane_.now() + scrub_sleep_min);
-    else if (state_.renewal.is_running)
+    else if (may_renew)
       work(renewal_, state_.renewal);
     else
       work(scrub_, state_.scrub);
@@ -248,6 +256,10 @@ void Scrubber::load() {
   if (const std::size_t heading = lists.find(unreadable_heading); heading != std::string::npos)
     known.unreadable = bitrot::decode_damage(lists.substr(heading + unreadable_heading.size()));
   checksums_.damage().assign(known);
+  if (const std::size_t heading = lists.find(unconfirmed_heading); heading != std::string::npos)
+    checksums_.unconfirmed().assign(
+        {.damage = bitrot::decode_damage(lists.substr(heading + unconfirmed_heading.size())),
+         .unreadable = {}});
   checksums_.unprotected_files = unprotected;
 }
 
@@ -265,6 +277,8 @@ void Scrubber::save(SyncPolicy policy) {
       encode_progress(state_.scrub) + bitrot::encode(known.damage);
   if (!known.unreadable.empty())
     text.append(unreadable_heading) += bitrot::encode(known.unreadable);
+  if (checksums_.unconfirmed().ranges() > 0)
+    text.append(unconfirmed_heading) += bitrot::encode(checksums_.unconfirmed().contents().damage);
   if (text == saved_ && policy == SyncPolicy::none) return;
   const Errno written =
       offload([&] { return write_scrub_state(checksums_, text, policy); }, Priority::low);
@@ -297,6 +311,7 @@ Dict Scrubber::status() const {
   set("last_duration_s", state_.last_duration_s);
   set("overdue", lane_.wall_time().sec > state_.due_from_s + 2 * period_s_);
   set("damaged_files", known.damage.size());
+  set("unconfirmed_files", checksums_.unconfirmed().contents().damage.size());
   set("found_blocks", known.found_blocks);
   set("repaired_blocks", known.repaired_blocks);
   set("unprotected_files", checksums_.unprotected_files.load());

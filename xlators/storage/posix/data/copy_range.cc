@@ -42,32 +42,23 @@ class CopyEnd {
   Descriptor buffered_;
 };
 
-/// Verifies and keeps the checksums. Returns the bytes copied.
+/// Copies the bytes of the request from `done` to `size`, and verifies them. Returns how far it has
+/// come.
 Result<std::uint64_t> copy_through_memory(const DataFile& from, const DataFile& to,
-                                          const CopyFileRange& op, std::uint64_t size) {
-  const IoBuf buffer = IoBuf::allocate(std::min<std::uint64_t>(size, 1 << 20));
-  std::uint64_t done = 0;
+                                          const CopyFileRange& op, std::uint64_t done,
+                                          std::uint64_t size) {
+  const IoBuf buffer = IoBuf::allocate(std::min<std::uint64_t>(size - done, 1 << 20));
   while (done < size) {
-    const auto part = buffer.bytes().first(std::min<std::uint64_t>(buffer.size(), size - done));
-    const ssize_t got = from.read(part, op.off_in + done);
+    auto part = buffer.bytes().first(std::min<std::uint64_t>(buffer.size(), size - done));
+    bitrot::Unconfirmed unconfirmed;
+    const ssize_t got = from.read(part, op.off_in + done, &unconfirmed);
     if (got < 0) return fail(static_cast<Errno>(-got));
     if (got == 0) break;
-    TRY_VOID(as_result(to.write_all(part.first(static_cast<std::size_t>(got)), op.off_out + done)));
-    done += static_cast<std::uint64_t>(got);
-  }
-  return done;
-}
-
-/// The kernel shares the extents if the file system can. Returns the bytes copied.
-Result<std::uint64_t> copy_in_kernel(int from, int to, const CopyFileRange& op,
-                                     std::uint64_t size) {
-  auto offset_in = static_cast<off64_t>(op.off_in), offset_out = static_cast<off64_t>(op.off_out);
-  std::uint64_t done = 0;
-  while (done < size) {
-    const ssize_t copied = ::copy_file_range(from, &offset_in, to, &offset_out, size - done, 0);
-    if (copied < 0) return fail(last_errno());
-    if (copied == 0) break;
-    done += static_cast<std::uint64_t>(copied);
+    part = part.first(static_cast<std::size_t>(got));
+    TRY_VOID(as_result(to.write_all(part, op.off_out + done)));
+    if (!unconfirmed.empty() || from.awaits_confirmation())
+      TRY_VOID(as_result(to.unconfirm(bitrot::Blocks::of_bytes(op.off_out + done, part.size()))));
+    done += part.size();
   }
   return done;
 }
@@ -85,10 +76,17 @@ Result<std::uint64_t> copy_whole_range(const Brick& brick, const Target& from, c
     return fail(Errno::inval);
   TRY(const CopyEnd source, CopyEnd::of(from));
   TRY(const CopyEnd destination, CopyEnd::of(to));
+  const DataFile read = source.data(brick), written = destination.data(brick);
   const Epochs::Change running(brick.checksums().epochs());
-  if (running.keeps_checksums())
-    return copy_through_memory(source.data(brick), destination.data(brick), op, size);
-  return copy_in_kernel(source.fd(), destination.fd(), op, size);
+  if (!running.keeps_checksums()) return written.clone(read, op.off_in, op.off_out, size);
+  // A checksum can be taken over only for a whole block.
+  const bool is_aligned = (op.off_in | op.off_out) % bitrot::block_bytes == 0;
+  const std::uint64_t whole = is_aligned ? size - size % bitrot::block_bytes : 0;
+  if (whole > 0) {
+    TRY(const std::uint64_t cloned, written.clone(read, op.off_in, op.off_out, whole));
+    if (cloned < whole || whole == size) return cloned;
+  }
+  return copy_through_memory(read, written, op, whole, size);
 }
 
 /// Clones one empty file without a name into another. Returns nothing if the files cannot be
@@ -149,7 +147,6 @@ Ipc::Reply Posix::report_clone_support(const Call& call, const Ipc& op) {
   using clones::Support;
   if (writeback_errors_.may_have_lost(op.xdata.get_gfid(clones::source_key).value_or(Gfid::null())))
     return clones::answer(Support::none);
-  if (brick_->checksums().epochs().is_enabled()) return clones::answer(Support::copies);
   if (!shares_extents_)
     shares_extents_ = offload([this] { return try_sharing(*brick_); }, call.priority);
   if (!shares_extents_.value_or(false)) return clones::answer(Support::copies);

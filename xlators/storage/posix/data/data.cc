@@ -55,6 +55,19 @@ bool is_aligned(const std::vector<iovec>& parts) {
   });
 }
 
+/// As DataFile::verify(), and names the unconfirmed blocks in the reply.
+ssize_t verify_read(const Call& call, const Read& op, const DataFile& file,
+                    std::span<std::byte> buffer, std::size_t got, Dict& reply) {
+  bitrot::Unconfirmed unconfirmed;
+  const ssize_t good = file.verify(buffer, got, op.offset, &unconfirmed);
+  // Heal and rebalance would give old damage new checksums.
+  const bool is_for_copy = call.pid == pids::self_heal || call.pid == pids::rebalance;
+  if (is_for_copy && good > 0 && file.awaits_confirmation())
+    unconfirmed.add(bitrot::whole_file_block);
+  unconfirmed.add_to(reply);
+  return good;
+}
+
 }  // namespace
 
 Errno check_overwrite(const Node& node, const Dict& xdata) {
@@ -90,7 +103,7 @@ Result<Read::Reply> Posix::serve(Call& call, Read& op) {
   std::size_t done = 0;
   struct stat st{};
   auto verify = [&]() -> Result<Void> {
-    const ssize_t good = target.data().verify(buffer.bytes(), done, op.offset);
+    const ssize_t good = verify_read(call, op, target.data(), buffer.bytes(), done, reply.xdata);
     if (good < 0) return fail(static_cast<Errno>(-good), name());
     done = static_cast<std::size_t>(good);
     return Void{};
@@ -247,6 +260,15 @@ Result<Void> write_fragment(const Brick& brick, Target& target, const Write& op,
   return Void{};
 }
 
+/// Heal names the checksums of blocks that it takes from a stale replica.
+Result<Void> check_expected_checksums(const Brick& brick, const Write& op, const Target& target) {
+  if (!op.xdata.contains(bitrot::sums_key) ||
+      DataFile(brick, target.gfid(), target.node())
+          .has_checksums(op.offset / bitrot::block_bytes, bitrot::sums_in(op.xdata)))
+    return Void{};
+  return brick.fail(Errno::again, "the block has another checksum");
+}
+
 /// The end of the last range that the write changes.
 /// errors  inval: it has a list of ranges that the brick cannot apply
 Result<std::uint64_t> end_of_write(const Brick& brick, const Write& op) {
@@ -322,6 +344,7 @@ Result<Write::Reply> Posix::serve(Call& call, Write& op) {
       return fail(stream_keys::refused, name());
     if (is_group && end > reply.prestat.size)
       return fail(Errno::range, name(), "a group of writes must not extend the file");
+    TRY_VOID(check_expected_checksums(*brick_, op, target));
     const Errno allowed = check_overwrite(target.node(), op.xdata);
     if (allowed != Errno::ok) return fail(allowed, name());
     const bool grows = end > reply.prestat.size || (open_flags & O_APPEND) != 0;

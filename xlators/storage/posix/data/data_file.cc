@@ -2,7 +2,6 @@
 #include "xlators/storage/posix/data/data_file.h"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,7 @@
 #include <utility>
 
 #include "core/storage/file_read.h"
+#include "xlators/storage/posix/checksums/block_reader.h"
 #include "xlators/storage/posix/checksums/file_checksums.h"
 
 namespace ashlar::posix {
@@ -67,11 +67,12 @@ Sums sums_of_write(const std::vector<iovec>& parts, std::uint64_t offset, std::u
 }
 
 /// The first and the last block of a change, if they keep some of their old data. Their new
-/// checksums are off by as much as the old ones were, so that a bad block stays bad.
+/// checksums are off by as much as the old ones were, so that a bad block stays bad. An
+/// unconfirmed block stays so too, if other bricks can confirm it.
 class PartialBlocks {
  public:
   PartialBlocks(const Node& node, std::uint64_t offset, std::uint64_t file_bytes)
-      : node_(node), fd_(node.fd()), offset_(offset), file_bytes_(file_bytes) {}
+      : node_(node), reader_(node), offset_(offset), file_bytes_(file_bytes) {}
 
   /// Call this before the change of `size` bytes. If a block cannot be read, the change must fail,
   /// as it does in a file system: the data that the block keeps could not be verified afterwards.
@@ -80,10 +81,12 @@ class PartialBlocks {
       const Result<Sums> stored = file.get(node_, {block, block + 1});
       if (!stored) return stored.error().code;
       if (stored->empty()) continue;
-      const std::optional<std::uint32_t> sum = read(block);
+      const std::optional<std::uint32_t> sum = reader_.sum_of(block);
       if (!sum) return last_errno();
       if (stored->front() != FileChecksums::missing_sum)
         errors_.emplace_back(block, *sum ^ stored->front());
+      else if (file.has_peers())
+        unconfirmed_.push_back(block);
     }
     return Errno::ok;
   }
@@ -98,32 +101,19 @@ class PartialBlocks {
       partial.push_back(blocks.end - 1);
     return partial;
   }
-  /// Call this after the change. If the block cannot be read, the file loses its checksums.
-  std::uint32_t new_sum(FileChecksums& file, std::uint64_t block) {
-    const std::optional<std::uint32_t> found = read(block);
-    if (!found) file.invalidate(node_, last_errno());
-    std::uint32_t sum = found.value_or(0);
+  /// Call this after the change. A block that cannot be read is unconfirmed.
+  std::uint32_t new_sum(std::uint64_t block) {
+    std::optional<std::uint32_t> sum = reader_.sum_of(block);
+    if (!sum || std::ranges::contains(unconfirmed_, block)) return FileChecksums::missing_sum;
     for (const auto& [examined, error] : errors_)
-      if (examined == block) sum ^= error;
-    return sum;
+      if (examined == block) *sum ^= error;
+    return *sum;
   }
 
  private:
-  std::optional<std::uint32_t> read(std::uint64_t block) {
-    const std::optional<std::uint32_t> sum = block_checksums::of_block(fd_, block);
-    if (sum || errno != EBADF) return sum;
-    // The file is open only for writing, or not at all.
-    constexpr int flags = O_RDONLY | O_CLOEXEC | O_NOATIME;
-    reader_ = Descriptor(node_.is_open()
-                             ? ::open(fmt::format("/proc/self/fd/{}", node_.fd()).c_str(), flags)
-                             : ::openat(node_.dirfd(), node_.name(), flags | O_NOFOLLOW));
-    fd_ = reader_.get();
-    return reader_ ? block_checksums::of_block(fd_, block) : std::nullopt;
-  }
-
   const Node& node_;
-  int fd_;
-  Descriptor reader_;
+  BlockReader reader_;
+  std::vector<std::uint64_t> unconfirmed_;
   const std::uint64_t offset_, file_bytes_;
   std::vector<std::pair<std::uint64_t, std::uint32_t>> errors_;
 };
@@ -153,43 +143,65 @@ ssize_t DataFile::read_unverified(std::span<std::byte> buffer, std::uint64_t off
   return got;
 }
 
-ssize_t DataFile::read(std::span<std::byte> buffer, std::uint64_t offset) const {
+ssize_t DataFile::read(std::span<std::byte> buffer, std::uint64_t offset,
+                       bitrot::Unconfirmed* unconfirmed) const {
   const ssize_t got = read_unverified(buffer, offset);
-  return got < 0 ? got : verify(buffer, static_cast<std::size_t>(got), offset);
+  return got < 0 ? got : verify(buffer, static_cast<std::size_t>(got), offset, unconfirmed);
 }
 
 /// The first comparison takes no lock, so only the second one can tell damage from a change.
-ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset) const {
+ssize_t DataFile::verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset,
+                         bitrot::Unconfirmed* unconfirmed) const {
   if (got == 0 || !brick_.checksums().epochs().is_enabled()) return static_cast<ssize_t>(got);
-  const auto file = checksums();
-  if (!file) return minus_errno_of(file.error());
+  const auto found = checksums();
+  if (!found) return minus_errno_of(found.error());
+  FileChecksums& file = **found;
   Sums sums;
-  const auto sum_of = [&](std::uint64_t block) { return sums[block - offset / block_bytes]; };
   const auto compare = [&]() -> Result<std::vector<std::uint64_t>> {
     const Blocks blocks = Blocks::of_bytes(offset, got);
-    TRY(sums, (*file)->get(node_, blocks));
-    if (auto bad = (*file)->known_bad({blocks.first + sums.size(), blocks.end}); !bad.empty())
-      return bad;
-    std::vector<std::uint64_t> bad =
+    TRY(sums, file.get(node_, blocks));
+    std::vector<std::uint64_t> differing =
         block_checksums::mismatches(fd(), buffer.first(got), offset, got < buffer.size(), sums);
-    std::erase_if(bad,
-                  [&](std::uint64_t block) { return sum_of(block) == FileChecksums::missing_sum; });
-    return bad;
+    differing.append_range(file.known_bad({blocks.first + sums.size(), blocks.end}));
+    return differing;
   };
-  if (const auto bad = compare(); bad && bad->empty()) return static_cast<ssize_t>(got);
-  const FileChecksums::Lock lock(**file, Blocks::of_bytes(offset, buffer.size()));
-  const ssize_t again = read_unverified(buffer, offset);
-  if (again <= 0) return again;
-  got = static_cast<std::size_t>(again);
-  const auto bad = compare();
-  if (!bad) return minus_errno_of(bad.error());
-  // A block whose other sectors cannot be read is not known to be corrupt, and may recover.
-  for (const std::uint64_t block : *bad) {
-    if (block - offset / block_bytes >= sums.size()) break;  // these are listed already
-    const std::optional<std::uint32_t> found = block_checksums::of_block(fd(), block);
-    if (found && *found != sum_of(block)) (*file)->report_mismatch({block, block + 1});
+  if (const auto first = compare(); first && first->empty()) return static_cast<ssize_t>(got);
+  const FileChecksums::Lock lock(file, Blocks::of_bytes(offset, buffer.size()));
+  ssize_t outcome = read_unverified(buffer, offset);
+  if (outcome <= 0) return outcome;
+  got = static_cast<std::size_t>(outcome);
+  const auto differing = compare();
+  const Result<std::uint64_t> covered = file.covered(node_);
+  if (!differing || !covered)
+    return minus_errno_of(differing ? covered.error() : differing.error());
+  for (const std::uint64_t block : *differing) {
+    const Blocks one{block, block + 1};
+    const std::size_t index = block - offset / block_bytes;
+    if (index >= sums.size() || (block >= *covered && !file.known_bad(one).empty())) {
+      outcome = -EIO;
+    } else if (block >= *covered || sums[index] == FileChecksums::missing_sum) {
+      file.report_unconfirmed(one);
+      if (unconfirmed != nullptr && brick_.checksums().has_peers) unconfirmed->add(one);
+    } else {
+      outcome = -EIO;
+      // A block whose other sectors cannot be read is not known to be corrupt, and may recover.
+      if (block_checksums::of_block(fd(), block).value_or(sums[index]) != sums[index])
+        file.report_mismatch(one);
+    }
   }
-  return bad->empty() ? again : -EIO;
+  return outcome;
+}
+
+bool DataFile::awaits_confirmation() const {
+  if (!brick_.checksums().epochs().is_enabled()) return false;
+  const auto file = checksums();
+  return !file || (*file)->awaits_confirmation(node_);
+}
+
+bool DataFile::has_checksums(std::uint64_t first, const Sums& sums) const {
+  if (!brick_.checksums().epochs().is_enabled()) return false;
+  const auto file = checksums();
+  return file && (*file)->get(node_, {first, first + sums.size()}) == sums;
 }
 
 off_t DataFile::seek(std::uint64_t offset, int whence) const {
@@ -206,7 +218,10 @@ off_t DataFile::seek(std::uint64_t offset, int whence) const {
                           ? Blocks{block, block + 1}
                           : Blocks{offset / block_bytes, at < 0 ? bitrot::name_block.first : block};
   const std::shared_ptr<FileChecksums> file = brick_.checksums().of(gfid_, st.st_ino);
-  const Result<std::vector<Blocks>> data = file->find_data(node_, hole, 1);
+  const Result<std::uint64_t> covered = file->covered(node_);
+  if (!covered) return minus_errno_of(covered.error());
+  const Result<std::vector<Blocks>> data =
+      file->find_data(node_, {hole.first, std::min(hole.end, *covered)}, 1);
   if (!data) return minus_errno_of(data.error());
   const std::vector<std::uint64_t> bad =
       file->known_bad({hole.first, data->empty() ? hole.end : data->front().first});
@@ -248,7 +263,10 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   const bool writes_whole_blocks = edit.data != nullptr && !is_append &&
                                    edit.offset % block_bytes == 0 && edit.size % block_bytes == 0;
   const Result<std::optional<std::uint64_t>> begun =
-      file.begin_change(node_, lock, !had_data_ || !writes_whole_blocks);
+      file.begin_change(node_, lock,
+                        {.needs_size = !had_data_ || !writes_whole_blocks,
+                         .appends = is_append,
+                         .empties_file = edit.truncates && edit.offset == 0});
   if (!begun) return minus_errno_of(begun.error());
   const std::optional<std::uint64_t> file_bytes = *begun;
   if (!file_bytes) {
@@ -287,9 +305,9 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   Blocks replaced = blocks;
   for (const std::uint64_t block : partial.of(edit.size)) {
     if (edit.data != nullptr)
-      sums[block - blocks.first] = partial.new_sum(file, block);
+      sums[block - blocks.first] = partial.new_sum(block);
     else
-      file.put(node_, block, {partial.new_sum(file, block)});
+      file.put(node_, block, {partial.new_sum(block)});
     if (block == blocks.first)
       ++replaced.first;
     else
@@ -391,7 +409,7 @@ void DataFile::drop_unwritten(Errno error) const {
   if (brick_.checksums().epochs().is_enabled()) file = checksums().value_or(nullptr);
   if (file) {
     whole.emplace(*file, Blocks{});
-    file->invalidate(node_, error);
+    file->doubt_after(node_, error);
     brick_.checksums().damage().remove_suspects(gfid_);
   }
   ::posix_fadvise(fd(), 0, 0, POSIX_FADV_DONTNEED);

@@ -10,6 +10,7 @@
 #include <span>
 #include <vector>
 
+#include "protocol/bitrot.h"
 #include "xlators/storage/posix/backend/backend.h"
 
 namespace ashlar::posix {
@@ -36,13 +37,22 @@ class DataFile {
   int fd() const { return node_.fd(); }
 
   /// As read_fully(). A block that does not match its checksum gives EIO.
-  ssize_t read(std::span<std::byte> buffer, std::uint64_t offset) const;
+  /// unconfirmed  receives the blocks that only the other bricks of the set can vouch for
+  ssize_t read(std::span<std::byte> buffer, std::uint64_t offset,
+               bitrot::Unconfirmed* unconfirmed = nullptr) const;
   /// As read_fully(), for a caller that calls verify() itself.
   ssize_t read_unverified(std::span<std::byte> buffer, std::uint64_t offset) const;
   /// Verifies the `got` bytes that the caller has read into `buffer`, and returns as read(). If a
   /// change was in progress, it reads again.
   /// cost  1 syscall beyond the first 32 KiB, and 1 for each block that is read in part
-  ssize_t verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset) const;
+  ssize_t verify(std::span<std::byte> buffer, std::size_t got, std::uint64_t offset,
+                 bitrot::Unconfirmed* unconfirmed = nullptr) const;
+  /// Whether the file may have had damage before it got its checksums, which other bricks would
+  /// reveal. Whoever copies it must then take all blocks as unconfirmed.
+  bool awaits_confirmation() const;
+
+  /// Whether the blocks from `first` on have these stored checksums, whatever their data is.
+  bool has_checksums(std::uint64_t first, const std::vector<std::uint32_t>& sums) const;
 
   /// As lseek(2) with SEEK_DATA or SEEK_HOLE, but returns minus errno. Blocks that have lost their
   /// data count as data, so that a caller reads them and gets the error.
@@ -62,8 +72,15 @@ class DataFile {
   /// fallocate(2), with no other modes than KEEP_SIZE, PUNCH_HOLE and ZERO_RANGE.
   Errno allocate(int mode, std::uint64_t offset, std::uint64_t size) const;
 
+  /// Copies whole blocks in the kernel, which shares their space if it can, and copies their
+  /// checksums without verifying them. Returns the bytes copied, fewer only if the source ends.
+  Result<std::uint64_t> clone(const DataFile& source, std::uint64_t source_offset,
+                              std::uint64_t offset, std::uint64_t size) const;
+  /// Has the blocks, which are a copy of unconfirmed ones, compared with the other bricks.
+  Errno unconfirm(bitrot::Blocks blocks) const;
+
   /// Calls fsync(2) or fdatasync(2). After a failure the disk may have the old or the new content
-  /// of any unsynced block, so the file loses its checksums and its cached pages.
+  /// of any unsynced block, so the file's checksums are in doubt, and it loses its cached pages.
   /// on_failure  is called before either is dropped
   Errno sync(bool is_data_only, const std::function<void(Errno)>& on_failure) const;
   /// Waits for the write-back that is in progress, and starts that of the other changed pages. This

@@ -66,7 +66,7 @@ void Mdata::advance(std::uint32_t flags, const FileTime& time) {
   // Each change advances ctime. An mtime later than ctime was set explicitly to a future date, and
   // the next change replaces it. Any other mtime comes from a change that may have overtaken this
   // one on its way here, so it never moves back.
-  const bool is_set_by_hand = mtime > ctime && time >= ctime;
+  const bool is_set_by_hand = (mtime > ctime && time >= ctime) || (flags & replaces_mtime) != 0;
   if (flags & time_flags::mtime) mtime = is_set_by_hand ? time : std::max(mtime, time);
   if (flags & time_flags::ctime) ctime = std::max(ctime, time);
   if (flags & time_flags::atime) atime = std::max(atime, time);

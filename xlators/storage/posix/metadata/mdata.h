@@ -22,6 +22,8 @@ struct Mdata {
   static std::optional<Mdata> decode(std::string_view disk);
   static Mdata all(const FileTime& time) { return {time, time, time}; }
 
+  /// In the flags of advance(): the mtime lies in the future, so the change replaces it.
+  static constexpr std::uint32_t replaces_mtime = 1u << 31;
   /// Moves the flagged fields (time_flags ctime, mtime, atime) forward to `time`. An mtime that was
   /// set explicitly to a future date moves back.
   void advance(std::uint32_t flags, const FileTime& time);

@@ -92,13 +92,16 @@ void add_content(const XattrRequest& request, const Gfid& gfid, Node& node, cons
   if (node.open_for_xattrs() != Errno::ok) return;
   std::string bytes(size + 1, '\0');  // the short read proves that the last block ends here
   // The content is optional. Without it the client reads the file, and gets the error then.
-  const ssize_t got = DataFile(request.brick, gfid, node, st.st_ino)
-                          .read(std::as_writable_bytes(std::span(bytes)), 0);
+  const DataFile file(request.brick, gfid, node, st.st_ino);
+  bitrot::Unconfirmed unconfirmed;
+  const ssize_t got = file.read(std::as_writable_bytes(std::span(bytes)), 0, &unconfirmed);
   if (got < 0) {
     if (request.keys.contains(lookup_keys::content_error))
       reply.set_int(lookup_keys::content_error, -got);
     return;
   }
+  const bool is_for_copy = request.keys.contains(bitrot::unconfirmed_key);
+  if (!unconfirmed.empty() || (is_for_copy && file.awaits_confirmation())) return;
   bytes.resize(std::min(static_cast<std::uint64_t>(got), size));
   reply.set_bytes(keys::content, std::move(bytes));
 }

@@ -169,10 +169,12 @@ std::optional<Result<Ipc::Reply>> Posix::serve_recent(const Ipc& op) {
   if (op.op == recovery_keys::sync_fragments_ipc) return sync_written_fragments();
   if (op.op == recovery_keys::begin_period_ipc) {
     recent_->begin_period();
+    has_begun_period_ = true;
     changed_files_.begin_checkpoint();
   } else if (op.op == recovery_keys::trim_recent_ipc) {
     if (!listing_recent_.is_locked()) recent_list_.reset();
-    if (!nursery_.is_closing()) nursery_.spawn([this] { recent_->trim(); });
+    if (!nursery_.is_closing() && !brick_->checksums().epochs().awaits_index())
+      nursery_.spawn([this] { recent_->trim(); });
   } else {
     return std::nullopt;
   }

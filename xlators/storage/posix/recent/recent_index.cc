@@ -16,6 +16,7 @@
 #include "core/runtime/invariant.h"
 #include "core/runtime/reached.h"
 #include "protocol/keys.h"
+#include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/recent/regions.h"
 
 namespace ashlar::posix {
@@ -103,6 +104,7 @@ Result<Void> RecentIndex::load() {
   std::ranges::sort(intervals_, {}, &Interval::start_s);
   entries_ = intervals_.size();
   if (intervals_.empty()) return give_up("its directory is empty");
+  brick_.checksums().has_index = true;
   return Void{};
 }
 
@@ -230,6 +232,8 @@ Errno RecentIndex::commit() {
 /// The index may have been started anew meanwhile, and is then still kept afterwards. Suspends.
 Result<Void> RecentIndex::give_up(const std::string& reason) {
   const std::uint64_t period = period_;
+  was_given_up_ = true;
+  brick_.checksums().has_index = false;
   const Errno code = offload([&] {
     for (const char* marker : {marker_name, old_marker_name})
       if (::unlinkat(brick_.unlink_dir(), marker, 0) != 0 && errno != ENOENT) return last_errno();
@@ -261,6 +265,8 @@ void RecentIndex::begin_period() {
     if (made == Errno::ok && is_kept()) intervals_.push_back({.start_s = now_s});
   }
   ++period_;
+  // Not earlier, because changes that began before a new index have no entries.
+  brick_.checksums().has_index = is_kept() && period_ > first_period_ + 1;
 }
 
 void RecentIndex::trim() {
@@ -287,6 +293,7 @@ Errno RecentIndex::start_anew() {
   intervals_ = {{.start_s = now_s}};
   entries_ = 0;
   period_ += 2;  // no entry of the last period exists
+  first_period_ = period_;
   return Errno::ok;
 }
 

@@ -2,6 +2,7 @@
 // loss need not examine the others. See docs/internals/recovery.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -42,6 +43,13 @@ class RecentIndex {
   /// errors  the index is unusable, and the marker cannot be removed
   Result<Void> load();
   bool is_kept() const { return !intervals_.empty(); }
+  /// Whether this process has lost entries of the index.
+  bool was_given_up() const { return was_given_up_; }
+  /// When the last `count` intervals began. Empty unless the index is kept.
+  std::optional<std::int64_t> start_of_latest(std::size_t count) const {
+    if (!is_kept()) return std::nullopt;
+    return intervals_[intervals_.size() - std::min(count, intervals_.size())].start_s;
+  }
 
   /// Call this before a change, and again after it. `write_offset` is given before a fop that may
   /// replace data in place. If the entry cannot be made, the index is given up. May suspend.
@@ -90,10 +98,12 @@ class RecentIndex {
 
   const Brick& brick_;
   const Log& log_;
-  bool can_be_kept_ = false;        ///< The file system writes its metadata in order.
+  bool can_be_kept_ = false;  ///< The file system writes its metadata in order.
+  bool was_given_up_ = false;
   std::deque<Interval> intervals_;  ///< Oldest first. Empty while the index is not kept.
   std::uint64_t entries_ = 0;       ///< An upper bound of those that this process has added.
   std::uint64_t period_ = 2;        ///< A new State must not look like one of the last period.
+  std::uint64_t first_period_ = 0;  ///< Of an index that this process has started.
   Regions regions_;
   Mutex reshaping_;  ///< Held while intervals are created, removed or read.
 };

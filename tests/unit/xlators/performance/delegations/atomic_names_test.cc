@@ -113,6 +113,25 @@ class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterf
   }
 
   bool mounts_older_client = false;
+  /// The changes go on for 90 seconds.
+  void list_during_slow_changes(Nanos limit) {
+    run_with_files([&](App& a, App& b) {
+      use_fast_network();
+      const InodePtr directory = a.at("d").inode;
+      const FdPtr listed = b.send(Opendir{.loc = b.at("d")}).fd;
+      delay_on_last(a, Mknod::name, 12s);
+      Nursery writers;
+      for (int i = 0; i < 30; ++i)
+        writers.spawn([&, i] {
+          this_fiber::sleep_for(i * 3s);
+          a.send(Mknod{.loc = Loc::of(directory, std::to_string(i)), .mode = S_IFREG | 0644});
+        });
+      this_fiber::sleep_for(10s);
+      EXPECT_LT(time_of([&] { b.send(Readdir{.fd = listed, .size = 4096}); }), limit);
+      writers.join();
+      EXPECT_EQ(total("rollbacks"), 0U);
+    });
+  }
 };
 
 TEST_P(AtomicNamesTest, ACompleteChangeLeavesNoRecordAndNoHeldFile) {
@@ -482,22 +501,13 @@ TEST_P(AtomicNamesTest, NeitherAReaderNorAnotherChangeAbortsASlowChange) {
 }
 
 TEST_P(AtomicNamesTest, AListingEndsWhileSlowChangesFollowEachOther) {
-  run_with_files([&](App& a, App& b) {
-    use_fast_network();
-    const InodePtr directory = a.at("d").inode;
-    const FdPtr listed = b.send(Opendir{.loc = b.at("d")}).fd;
-    delay_on_last(a, Mknod::name, 12s);
-    Nursery writers;
-    for (int i = 0; i < 30; ++i)
-      writers.spawn([&, i] {
-        this_fiber::sleep_for(i * 3s);
-        a.send(Mknod{.loc = Loc::of(directory, std::to_string(i)), .mode = S_IFREG | 0644});
-      });
-    this_fiber::sleep_for(10s);
-    EXPECT_LT(time_of([&] { b.send(Readdir{.fd = listed, .size = 4096}); }), 45s);
-    writers.join();
-    EXPECT_EQ(total("rollbacks"), 0U);
-  });
+  volume.options["features.bitrot"] = "off";
+  list_during_slow_changes(45s);
+}
+
+/// The client also lists the other bricks, and looks up the names in which they differ.
+TEST_P(AtomicNamesTest, AListingWithChecksumsEndsWhileSlowChangesFollowEachOther) {
+  list_during_slow_changes(60s);
 }
 
 TEST_P(AtomicNamesTest, AChangeThatWaitsForAnotherClientDoesNotHoldThatClientUp) {

@@ -50,9 +50,10 @@ TEST_P(RmdirStepsTest, EachBrickGetsALookupAndTheRmdir) {
     const Requests requests = requests_of(app, [&] {
       for (const Rmdir& one : removals) app.send(one);
     });
-    // One listing in each set. The namespace lock takes 12 requests, the check of the layout 3, and
-    // the xattrs 1. The parent is locked in each set, at most twice.
-    constexpr std::size_t bricks = 12, each = 2 * bricks + 4 + 16;
+    // One listing in each set, beside which each brick shows that it has lost no name. The namespace
+    // lock takes 12 requests, the check of the layout 3, and the xattrs 1. The parent is locked in
+    // each set, at most twice.
+    constexpr std::size_t bricks = 12, each = 3 * bricks + 4 + 16;
     EXPECT_LE(requests.total() - requests.of("lease"), directories * each + 4 * bricks)
         << requests.text();
     EXPECT_EQ(requests.of("opendir"), 0u);

@@ -108,6 +108,9 @@ TEST_F(WriteDelegationTest, AWriteAdvancesTheCtimeAfterTheClockWasSetBack) {
     const FdPtr fd = writer.send(Create{.loc = in_d("f"), .flags = O_RDWR, .mode = 0644}).fd;
     const FileTime before = writer.send(Fstat{.fd = fd}).stat.ctime;
     lane.shift_clock(-1h);
+    Lookup learns_time{.loc = Loc::of(writer.root())};
+    learns_time.xdata.set_int(lookup_keys::for_certain, 1);
+    writer.send(learns_time);
     writer.write(fd, "new");
     const FileTime seen = writer.send(Fstat{.fd = fd}).stat.ctime;
     EXPECT_GT(seen, before);

@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "protocol/bitrot.h"
+#include "protocol/block_checksums.h"
+#include "protocol/recovery/requests.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {
@@ -60,7 +62,10 @@ class ChecksumsTest : public PosixTest {
     await("scrubbing", 0);
   }
   void checkpoints(int count) {
-    for (; count > 0; --count) must(bitrot::request(Request::checkpoint));
+    for (; count > 0; --count) {
+      must(Ipc{.op = recovery_keys::begin_period_ipc});
+      must(bitrot::request(Request::checkpoint));
+    }
   }
   void reconfigure(const char* key, const char* value) {
     options[key] = value;
@@ -85,13 +90,15 @@ class ChecksumsTest : public PosixTest {
   void resize(const std::string& name, std::uint64_t length) const {
     std::filesystem::resize_file(path(name), length);
   }
-  /// Converts the records of a stopped brick to the format without lengths.
-  void remove_lengths(std::initializer_list<const char*> files) const {
+  /// Converts the records of a stopped brick to the first format, which has no lengths. All files
+  /// have the `content`, and a checksum file.
+  void remove_lengths(std::initializer_list<const char*> files, const std::string& content) const {
     constexpr const char* name = "trusted.glusterfs.sums.stime";
+    const auto sums =
+        block_checksums::of_blocks(std::as_bytes(std::span(content).first(8 * block)));
     for (const char* file : files) {
-      std::string record = xattr(path(file), name);
-      record[7] = '\0';
-      record.erase(8, 8);
+      std::string record = xattr(path(file), name).substr(0, 7) + '\0';
+      record.append(reinterpret_cast<const char*>(sums.data()), 8 * sizeof sums[0]) += '\1';
       ASSERT_EQ(::setxattr(path(file).c_str(), name, record.data(), record.size(), 0), 0);
     }
     std::fstream(path(".glusterfs/unlink/checksum-epochs")) << '1';
@@ -249,6 +256,66 @@ TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
   });
   flip("recent", 5);
   serve([&] { EXPECT_EQ(read_error(open("recent"), 0), Errno::io); });
+}
+
+TEST_F(ChecksumsTest, AfterAKillOnlyTheBlocksThatDifferAreUnconfirmed) {
+  options["ashlar.has-peers"] = "on";
+  const std::string content = noise(20 * block);
+  serve_and_crash([&] {
+    await("renewing", 0);
+    make("f", content);
+  });
+  for (const std::uint64_t changed : {3, 15}) flip("f", changed * block);
+  const auto expect_unconfirmed = [&](const std::string& ranges) {
+    const Read::Reply reply = must(Read{.fd = open("f"), .size = 20 * block});
+    EXPECT_EQ(reply.xdata.get_bytes(bitrot::unconfirmed_key).value_or(""), ranges);
+  };
+  options["ashlar.scrub-paused"] = "on";
+  serve([&] {
+    expect_unconfirmed("3 4\n15 16\n");
+    reconfigure("ashlar.scrub-paused", "off");
+    await("renewing", 0);
+    scrub();
+    expect_unconfirmed("3 4\n15 16\n");
+    const Gfid gfid = open("f")->gfid();
+    const auto confirm = [&](const std::string& data) {
+      must(bitrot::confirmation(gfid, 0,
+                                block_checksums::of_blocks(std::as_bytes(std::span(data)))));
+    };
+    confirm(content);  // the brick has other data
+    expect_unconfirmed("3 4\n15 16\n");
+    confirm(read(open("f"), 0, 20 * block));
+    expect_unconfirmed("");
+    EXPECT_EQ(status("damaged_files"), 0);
+  });
+}
+
+TEST_F(ChecksumsTest, TheShortRecordLocatesOneBadBlockAndNeverMissesTwo) {
+  serve([&] {
+    await("renewing", 0);
+    for (const char* name : {"one", "two"}) make(name, noise(30'000));
+  });
+  EXPECT_LE(xattr(path("one"), "trusted.glusterfs.sums.stime").size(), 19u);
+  for (const char* name : {"one", "two"}) flip(name, 2 * block);
+  flip("two", 5 * block);
+  serve([&] {
+    EXPECT_EQ(read_error(open("one"), 0, 2 * block), Errno::ok);
+    EXPECT_EQ(read_error(open("one"), 2 * block), Errno::io);
+    EXPECT_EQ(read_error(open("one"), 3 * block, 5 * block), Errno::ok);
+    for (const std::uint64_t bad : {2, 5})
+      EXPECT_EQ(read_error(open("two"), bad * block), Errno::io);
+  });
+}
+
+TEST_F(ChecksumsTest, ABadBlockStaysBadInAClone) {
+  serve([&] {
+    await("renewing", 0);
+    const FdPtr from = make("from", noise(20 * block + 9)), to = create(root(), "to");
+    flip("from", 12 * block);
+    must(CopyFileRange{.from = from, .to = to, .size = 20 * block + 9});
+    EXPECT_EQ(read_error(to, 12 * block), Errno::io);
+    EXPECT_TRUE(read(to, 13 * block, 8 * block) == read(from, 13 * block, 8 * block));
+  });
 }
 
 /// The scrubber has computed the checksums of "f", and the brick was killed within that epoch.
@@ -494,7 +561,7 @@ TEST_F(ChecksumsTest, ChecksumsWithoutLengthsStayValidAndGetThem) {
     for (const char* name : {"whole", "flipped", "short"}) make(name, content);
     await("renewing", 0);
   });
-  remove_lengths({"whole", "flipped", "short"});
+  remove_lengths({"whole", "flipped", "short"}, content);
   flip("flipped", 12 * block);
   resize("short", 10 * block);
   options["ashlar.scrub-paused"] = "on";
