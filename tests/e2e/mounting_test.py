@@ -87,6 +87,8 @@ EFFECTS = {
     "oom-score-adj=123": lambda m: Path(f"/proc/{m.client_pid()}/oom_score_adj").read_text() == "123\n",
     "xlator-option=vol-client-0.ping-timeout=77": lambda m: "--xlator-option=vol-client-0.ping-timeout=77"
     in _command_line(m),
+    "sync": lambda m: "sync" in _flags(m),
+    "dirsync": lambda m: "dirsync" in _flags(m),
     "fuse-mountopts=nodev": lambda m: "nodev" in _flags(m),
     **{flag: (lambda m, flag=flag: flag in _flags(m)) for flag in ("noatime", "nodiratime", "nodev", "noexec", "nosuid")},
 }  # fmt: skip
@@ -99,7 +101,7 @@ ACCEPTED = """gid-timeout=5 direct-io-mode=enable direct-io-mode=auto fopen-keep
     x-systemd.automount comment=text nobootwait user nouser users owner group
     fetch-attempts=3 volfile-check=1 reader-thread-count=2 global-threading event-history=no io-engine=libaio
     localtime-logging fuse-dev-eperm-ratelimit-ns=5 immutable=no immutable=yes,ro supervise""".split()
-WARNED = "async sync dirsync mand nomand silent loud iversion noiversion nofail lazytime nolazytime mem-accounting".split()
+WARNED = "async mand nomand silent loud iversion noiversion nofail lazytime nolazytime mem-accounting".split()
 REFUSED = {"worm": "worm", "thin-client": "gfproxy", "dump-fuse=/x": "FUSE traces", "no-such-option": "Invalid option",
            "immutable": "must be read-only",
            "attribute-timeout=soon": "seconds", "lru-limit=-1": "a number", "log-level": "Invalid option"}  # fmt: skip

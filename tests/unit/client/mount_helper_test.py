@@ -182,7 +182,7 @@ class Options(MountHelper):
         self.assertEqual(self.options(skipped), [])
 
     def test_without_effect_is_said(self):
-        for option in ("sync", "nofail", "mem-accounting"):
+        for option in ("async", "nofail", "mem-accounting"):
             done = self.run_helper("s:v", self.mount_point, "-o", option)
             self.assertEqual(done.returncode, 0)
             self.assertIn(f"WARNING: mount option {option} has no effect", done.stderr)

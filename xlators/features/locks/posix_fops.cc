@@ -72,7 +72,8 @@ Result<Lk::Reply> Locks::get_lock(const Call& call, const Lk& op) {
     const PosixLock wanted{.holder = Holder::of(call),
                            .range = *range,
                            .is_write = op.flock.type == Flock::write,
-                           .claimant = claimant_of(call, op)};
+                           .claimant = claimant_of(call, op),
+                           .is_reclaim = op.xdata.contains(keys::lock_reclaim)};
     record_use(*locks, call);
     if (!op.xdata.contains(keys::lock_reclaim)) TRY_VOID(await_closing_holder(*locks, wanted));
     TRY_VOID(await_return_for(op, *locks, wanted));
@@ -104,7 +105,8 @@ Result<Lk::Reply> Locks::set_lock(const Call& call, const Lk& op) {
                    .is_write = op.flock.type == Flock::write,
                    .is_mandatory = is_mandatory(op),
                    .claimant = claimant_of(call, op),
-                   .outlives_connection = op.xdata.contains(lock_keys::keep)};
+                   .outlives_connection = op.xdata.contains(lock_keys::keep),
+                   .is_reclaim = is_reclaim};
   if (op.xdata.contains(lock_delegation::hand_back)) return take_back(op, locks, wanted);
   if (const Errno outcome = wait_for_migration(locks); outcome != Errno::ok) return raise(outcome);
   if (op.flock.type == Flock::unlock) return unlock(op, wanted);

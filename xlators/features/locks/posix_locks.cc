@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/runtime/invariant.h"
+#include "protocol/cluster/mapping_lock.h"
 
 namespace ashlar::locks {
 namespace {
@@ -12,6 +13,13 @@ bool can_merge(const PosixLock& a, const PosixLock& b) {
   return a.is_write == b.is_write && a.is_mandatory == b.is_mandatory &&
          a.fd_number == b.fd_number && a.range.touches(b.range) &&
          is_same_holder(a.holder, b.holder);
+}
+
+/// A reclaim is exempt, because two mounts may both have held locks before one used its mapping.
+bool is_excluded_by_mapping(const PosixLock& held, const PosixLock& wanted) {
+  return held.range.start == mapping_lock::offset && held.holder.owner == mapping_lock::owner() &&
+         held.claimant != 0 && held.claimant != wanted.claimant &&
+         !is_same_client(held.holder.client, wanted.holder.client) && !wanted.is_reclaim;
 }
 
 }  // namespace
@@ -27,7 +35,7 @@ bool PosixLocks::has_mandatory() const {
 
 const PosixLock* PosixLocks::conflict(const PosixLock& wanted) const {
   for (const PosixLock& held : granted_)
-    if (are_in_conflict(held, wanted)) return &held;
+    if (are_in_conflict(held, wanted) || is_excluded_by_mapping(held, wanted)) return &held;
   if (delegation && !(delegation->is_kept() && delegation->claimant == wanted.claimant))
     return &*delegation;
   return nullptr;

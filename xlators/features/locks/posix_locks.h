@@ -33,6 +33,7 @@ struct PosixLock {
   Nanos kept_until = never;          ///< Set when the connection of such a lock has ended.
   bool is_delegation = false;        ///< See PosixLocks::delegation.
   Nanos release_due{0};              ///< Set when the lock outlasts a flush of its fd.
+  bool is_reclaim = false;           ///< A program holds it already.
 
   bool is_kept() const { return kept_until != never; }
   LockSummary summary() const {

@@ -7,6 +7,7 @@
 #include "protocol/cluster/locations.h"
 #include "protocol/delegation.h"
 #include "protocol/fops/effects.h"
+#include "protocol/fops/server_clock.h"
 #include "xlators/features/shard/shard.h"
 
 namespace ashlar::shard {
@@ -27,7 +28,8 @@ bool has_own(const Dict& dict) {
 /// Records a write that did not touch block 0. Other clients see the new times a second later.
 void Shard::record_write_time(const Call& call, const File& file) {
   FileState& state = *file.state;
-  const FileTime now = call.time_flags & time_flags::mtime ? call.time : lane().wall_time();
+  const FileTime now =
+      call.time_flags & time_flags::mtime ? call.time : server_time(inodes(), lane());
   state.written_at = state.stat.mtime = state.stat.ctime = now;
   state.is_time_stored = false;
   publish_later(file);

@@ -1,5 +1,5 @@
-// features/utime: stamps each operation with the client's clock, so that all replicas of an object
-// get the same times.
+// features/utime: stamps each operation with the time by the bricks' clocks, so that all replicas
+// of an object get the same times.
 //
 // Place     client graph, above the cluster xlators; one child.
 // Promise   each fop leaves with Call::time set to now, and Call::time_flags to the times of the
@@ -9,6 +9,7 @@
 // source    docs/internals/brick-xattrs.md
 #include "core/xlator.h"
 #include "protocol/caller_flags.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/fops/slow_clock.h"
 
 namespace ashlar {
@@ -71,10 +72,11 @@ class Utime final : public EveryFopXlator<Utime> {
 
   template <class F>
   Result<typename F::Reply> every(Call& call, F& op) {
-    call.time = lane().wall_time();
+    call.time = server_time(inodes(), lane());
     call.time_flags &= caller_flags::all;
     if constexpr (SetsAttributes<F>) {
       call.time_flags |= times_changed_by_setattr(op.valid);
+      correct_present(op, call.time);
       // The caller's "now" was read earlier than ours; both must be the same in the reply.
       if (op.valid & setattr_valid::mtime_now)
         call.time = op.stbuf.mtime;
@@ -106,9 +108,19 @@ class Utime final : public EveryFopXlator<Utime> {
   }
 
  private:
+  /// The caller may have taken "now" from a clock of its own, which this one corrects.
+  template <class F>
+  void correct_present(F& op, const FileTime& now) const {
+    const Nanos error =
+        ServerClock::since_epoch(lane().wall_time()) - ServerClock::since_epoch(now);
+    if (std::chrono::abs(error) < std::chrono::milliseconds(100)) return;
+    if (op.valid & setattr_valid::mtime_now) op.stbuf.mtime = now;
+    if (op.valid & setattr_valid::atime_now) op.stbuf.atime = now;
+  }
+
   void record_ctime(const Iatt& stat, const FileTime& asked_at) {
     if (stat.ctime <= asked_at || !stat.is_regular() || stat.gfid.is_null()) return;
-    if (stat.ctime <= lane().wall_time()) return;
+    if (stat.ctime <= server_time(inodes(), lane())) return;
     FileTime& known = inodes().intern(stat)->slots().get_or_make<LaterCtime>(index()).time;
     known = std::max(known, stat.ctime);
   }

@@ -284,6 +284,8 @@ Result<FdPtr> Handover::file(const FdPtr& old, bool is_dir, const std::vector<Lo
         "a POSIX lock on {} is lost in the graph switch: {}; the file descriptor now fails with "
         "EBADFD, so reopen the file",
         old->gfid().text(), describe(moved.error()));
+    if (moved.error() == Errno::again)
+      static_cast<void>(LockGuard::of(next_.inodes()).record_loss({}));
     return std::unexpected(moved.error());
   }
   return fd;

@@ -48,6 +48,9 @@ struct WriterVerdict final : Slot {
 };
 
 const Error* loss_of(Fd& fd) {
+  if (lost_writes::is_writer(FdPtr(&fd)) && LockGuard::predates_loss(fd) &&
+      !WriterVerdict::of(fd).loss)
+    WriterVerdict::of(fd).loss = LockGuard::refusal();
   const WriterVerdict* const writer = WriterVerdict::find(fd);
   if (writer != nullptr && writer->loss) return &*writer->loss;
   const FileVerdict* const file = FileVerdict::find(*fd.inode());
@@ -133,6 +136,7 @@ void take_over_lost_writes(Fd& old, Fd& next) {
     writer.owes_sync = before->owes_sync;
     if (old.inode() == next.inode()) writer.losses_at_open = before->losses_at_open;
   }
+  if (old.inode() == next.inode()) LockGuard::record_open(next);
   if (const Error* const loss = loss_of(old)) fail_writes(next, *loss);
 }
 
@@ -140,6 +144,7 @@ namespace lost_writes {
 
 /// If the doubt stays undecided, its loss counts for the new descriptor too.
 void open(Graph& graph, const Call& call, const FdPtr& fd) {
+  LockGuard::record_open(*fd);
   (void)decide_doubts(graph, call, fd);  // the first write repeats it, and returns the error
   if (const FileVerdict* const file = FileVerdict::find(*fd->inode()))
     WriterVerdict::of(*fd).losses_at_open = file->losses;

@@ -8,6 +8,7 @@
 #include <cstddef>
 
 #include "core/graph.h"
+#include "protocol/cluster/lock_guard.h"
 
 namespace ashlar::front {
 
@@ -34,7 +35,7 @@ inline bool is_writer(const FdPtr& fd) {
 
 /// Sends an application's fop to the top of the graph. Once the client knows that acknowledged
 /// writes to a file are lost, no write or flush succeeds through a descriptor that was open for
-/// writing at that time.
+/// writing at that time. The same holds after the client has lost a lock; see LockGuard.
 /// cost  that of the fop, and one sync of the file after a brick with its writes has crashed.
 ///       Suspends.
 template <class F>
@@ -54,11 +55,17 @@ Result<typename F::Reply> send(Graph& graph, Call& call, F& op) {
     if (!lost_writes::is_writer(fd)) return graph.top().fop(call, op);
     // A flush is sent in any case, because it releases locks. It can also reveal a loss.
     if constexpr (!std::same_as<F, Flush>) TRY_VOID(lost_writes::check(graph, call, fd));
-    Result<typename F::Reply> reply = graph.top().fop(call, op);
+    const auto pass_on = [&] { return graph.top().fop(call, op); };
+    Result<typename F::Reply> reply =
+        std::same_as<F, Flush> ? pass_on() : LockGuard::send(*fd, pass_on);
     if (!reply) lost_writes::record_error(*fd, reply.error());
     if constexpr (std::same_as<F, Flush>)
       if (reply) TRY_VOID(lost_writes::check(graph, call, fd));
     return reply;
+  } else if constexpr (AnyOf<F, Ftruncate, Fallocate, Discard, Zerofill>) {
+    const FdPtr fd = op.fd;
+    const auto pass_on = [&] { return graph.top().fop(call, op); };
+    return lost_writes::is_writer(fd) ? LockGuard::send(*fd, pass_on) : pass_on();
   } else {
     return graph.top().fop(call, op);
   }

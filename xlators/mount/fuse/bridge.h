@@ -13,6 +13,7 @@
 
 #include "core/graph.h"
 #include "core/runtime/real_lane.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/names/gfid_sequence.h"
 #include "xlators/mount/front/graph_use.h"
 #include "xlators/mount/front/sync_errors.h"
@@ -22,6 +23,7 @@
 #include "xlators/mount/fuse/cache/mapped_writes.h"
 #include "xlators/mount/fuse/cache/path_retries.h"
 #include "xlators/mount/fuse/cache/recent_parents.h"
+#include "xlators/mount/fuse/cache/shared_mappings.h"
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/identity/credentials.h"
 #include "xlators/mount/fuse/implicit_opens.h"
@@ -53,7 +55,7 @@ struct Handle {
   bool is_dir = false;
   bool is_readable = false;
   bool was_flushed = false;          ///< A process has closed it; a mapping may still write.
-  bool writes_directly = false;      ///< It is write-only, and the kernel bypasses its pages.
+  bool writes_directly = false;      ///< Its reads and writes bypass the kernel's pages.
   std::shared_ptr<Listing> listing;  ///< Null until the directory is read.
   /// The error that prevented a reopen after a graph switch or a restart; ok if there was none.
   Errno broken = Errno::ok;
@@ -146,6 +148,12 @@ class Bridge {
   /// Forgets the locks that were granted through the handle.
   void drop_locks_of(const Handle& handle);
 
+  // ops/lock.cc
+  /// The xdata of a request for a lock.
+  Dict lock_xdata() const;
+  /// Records a lock that was granted through the handle, or an unlock.
+  void record_lock(Node& node, std::uint64_t handle, const Flock& lock);
+
   // cache/coherence.cc
   //
   // A lock was granted, and its previous holder may have changed anything through another mount.
@@ -169,6 +177,7 @@ class Bridge {
   bool is_unchanged_since(const Gfid& gfid, Nanos asked) const;
 
   struct stat to_stat(const Iatt& iatt, bool is_root = false) const;
+  FileTime server_time() const { return ashlar::server_time(*inodes_, lane_); }
   Gfid new_gfid() { return gfids_.next(lane_); }
 
   RealLane& lane_;
@@ -182,9 +191,13 @@ class Bridge {
   RecentParents parents_;
   DirectWrites direct_writes_;
   MappedWrites mapped_writes_{*this};
+  SharedMappings shared_mappings_{*this};
   ImplicitOpens implicit_opens_{*this};
   ListingHandover listings_{*this};
   bool skips_opens_ = false;  ///< The mount is immutable, and the kernel can open files alone.
+  /// A change of names is durable when it returns, as NFS and the option dirsync require.
+  const bool syncs_names_ =
+      options_.nfs_export || options_.has_flag("sync") || options_.has_flag("dirsync");
   CredentialCache credentials_;
   Invalidator invalidator_;
   /// The buffer passed to fuse_session_process_buf. Valid until the operation first suspends.

@@ -14,6 +14,7 @@ namespace ashlar::fuse {
 /// together with `extended`.
 namespace init_flags {
 inline constexpr std::uint64_t extended = std::uint64_t{1} << 30;
+inline constexpr std::uint64_t has_expire_only = std::uint64_t{1} << 35;
 inline constexpr std::uint64_t direct_io_allow_mmap = std::uint64_t{1} << 36;
 inline constexpr std::uint64_t has_resend = std::uint64_t{1} << 39;
 inline constexpr std::uint64_t allow_idmap = std::uint64_t{1} << 40;

@@ -10,7 +10,7 @@ fuse_bridge_lib = static_library('ashlar-fuse-bridge',
     'ops/attr.cc', 'ops/dir.cc', 'ops/entry.cc', 'ops/file.cc', 'ops/file_system.cc', 'ops/listing_handover.cc', 'ops/lock.cc', 'ops/open.cc', 'ops/range.cc',
     'ops/xattr.cc',
     'restart/device.cc', 'restart/pause.cc', 'restart/recorder.cc', 'restart/reopen.cc', 'restart/stop_state.cc',
-    'restart/table_file.cc', 'restart/takeover.cc', 'reopener.cc', 'handshake.cc',
+    'restart/table_file.cc', 'restart/takeover.cc', 'reopener.cc', 'handshake.cc', 'host_settings.cc', 'cache/shared_mappings.cc',
     'brick_search.cc', 'ops/export.cc'),
   include_directories: root_inc, override_options: jumbo,
   dependencies: [core_dep, front_dep, fuse3_dep, dependency('libxxhash')])

@@ -55,6 +55,10 @@ struct MountOptions {
   std::size_t lru_limit = 65536;  ///< Inodes that the kernel may keep unused; 0: no limit.
   /// Eviction pauses at this many pending invalidations; 0: no limit.
   std::size_t invalidate_limit = 0;
+
+  bool has_flag(const std::string& flag) const {
+    return (',' + mount_flags + ',').contains(',' + flag + ',');
+  }
 };
 
 }  // namespace ashlar

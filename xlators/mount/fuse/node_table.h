@@ -57,6 +57,9 @@ struct Node {
   /// The client has granted the last lock itself, and still may; see MappedWrites.
   bool has_lock_delegation = false;
   bool awaits_write_back = false;  ///< A write lock has ended under that delegation.
+  /// A mapping has been written while the mount had a read lock; see SharedMappings.
+  bool is_shared_memory = false, has_mapping_failure = false;
+  std::uint16_t read_lock_requests = 0, displacing_requests = 0;  ///< See SharedMappings::Change.
   Node* lru_before = nullptr;
   Node* lru_after = nullptr;
 

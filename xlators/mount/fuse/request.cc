@@ -12,6 +12,7 @@
 #include "xlators/mount/front/posix_forms.h"
 #include "xlators/mount/front/request_hold.h"
 #include "xlators/mount/front/setid.h"
+#include "xlators/mount/fuse/identity/ancestry.h"
 #include "xlators/mount/fuse/open_reply.h"
 
 namespace ashlar::fuse {
@@ -160,6 +161,28 @@ bool Request::revalidate(Inode* inode) {
   if (!inode) return false;
   Lookup lookup{.loc = Loc::of(InodePtr(inode))};
   return graph().top().fop(call_, lookup).has_value();
+}
+
+/// The threads of an NFS server act for many programs.
+Result<Void> Request::check_caller_has_lost_no_lock() {
+  LockGuard* const guard = LockGuard::find(graph().inodes());
+  if (guard == nullptr || options().nfs_export) return Void{};
+  const std::vector<std::int32_t> holders = guard->former_holders();
+  if (holders.empty() || !offload([&] { return descends_from(thread_, holders); })) return Void{};
+  return std::unexpected(LockGuard::refusal());
+}
+
+/// The caller may lack the right to read the directory.
+Result<Void> Request::sync_names_in(const InodePtr& directory) {
+  if (!bridge_.syncs_names_) return Void{};
+  Call call = caller_flags::for_housekeeping({.pid = call_.pid});
+  Opendir open{.loc = Loc::of(directory)};
+  Result<Opendir::Reply> opened = graph().top().fop(call, open);
+  if (is_gone(opened)) return Void{};  // another client has removed it since
+  if (!opened) return std::unexpected(std::move(opened).error());
+  Fsyncdir sync{.fd = opened->fd};
+  TRY_VOID(graph().top().fop(call, sync));
+  return Void{};
 }
 
 Dict Request::new_gfid_xdata() const {

@@ -71,6 +71,7 @@ class Request {
     // A remount can make the kernel regard the mount as writable.
     if constexpr (InodeWrite<F> || EntryWrite<F>)
       if (options().immutable) return ashlar::fail(Errno::rofs);
+    if constexpr (InodeWrite<F> || EntryWrite<F>) TRY_VOID(check_caller_has_lost_no_lock());
     caller_.prepare(graph().top(), op);
     Result<typename F::Reply> reply = send_once(op);
     if constexpr (!requires { op.data; }) {
@@ -137,11 +138,27 @@ class Request {
   Result<fuse_entry_param> enter(const Iatt& stat, fuse_ino_t parent, std::string_view name);
 
  private:
+  /// Refuses the changes of a process, and of its children, from the loss of its lock until it
+  /// closes the locked file. May suspend.
+  Result<Void> check_caller_has_lost_no_lock();
+  /// Makes a change of the directory's names durable, if the mount promises that. May suspend.
+  Result<Void> sync_names_in(const InodePtr& directory);
+  template <class F>
+  Result<Void> sync_changed_names(const F& op) {
+    if constexpr (std::same_as<F, Rename>)
+      if (op.from.parent != op.to.parent) TRY_VOID(sync_names_in(op.from.parent));
+    if constexpr (AnyOf<F, Rename, Link>)
+      return sync_names_in(op.to.parent);
+    else
+      return sync_names_in(op.loc.parent);
+  }
   template <class F>
   Result<typename F::Reply> send_once(F& op) {
     Result<typename F::Reply> reply = front::send(graph(), call_, op);
     if constexpr (InodeWrite<F>) changed(op);
     if constexpr (EntryWrite<F>) record_parents(op, reply);
+    if constexpr (EntryWrite<F>)
+      if (reply) TRY_VOID(sync_changed_names(op));
     if (!reply && reply.error() == Errno::io) name_fop(op, reply.error());
     return reply;
   }

@@ -16,6 +16,7 @@
 #include "xlators/mount/fuse/brick_search.h"
 #include "xlators/mount/fuse/bridge.h"
 #include "xlators/mount/fuse/handshake.h"
+#include "xlators/mount/fuse/host_settings.h"
 #include "xlators/mount/fuse/meta/operations.h"
 #include "xlators/mount/fuse/ops/file_system.h"
 #include "xlators/mount/fuse/request.h"
@@ -116,6 +117,7 @@ Result<Void> Bridge::open_session() {
 
 Result<Void> Bridge::mount(const std::string& mount_point) {
   TRY_VOID(check_mount_point(mount_point));
+  TRY_VOID(offload([this] { return check_host_settings(options_, log_); }));
   if (options_.nfs_export) TRY_VOID(check_bricks_complete_gfids(*graph_->graph));
   TRY_VOID(open_session());
   const int status =
@@ -156,9 +158,11 @@ Result<std::string> Bridge::process_init(const std::string& request) {
   std::string body = whole.substr(sizeof(fuse_out_header));
   if (!is_initialised_ || body.size() < sizeof(fuse_init_out)) return whole;
   std::uint64_t wanted = FUSE_PARALLEL_DIROPS | init_flags::has_syncfs |
+                         init_flags::direct_io_allow_mmap |
                          (options_.idmap ? init_flags::allow_idmap : 0);
-  if (options_.direct_io == MountOptions::DirectIo::on) wanted |= init_flags::direct_io_allow_mmap;
   const std::uint64_t offered = flags_of_init_request(request);
+  if ((offered & init_flags::has_expire_only) != 0) invalidator_.allow_expiry();
+  cache_.set_can_expire(invalidator_.can_expire());
   if (options_.idmap && (offered & init_flags::allow_idmap) == 0)
     log_.warning("the option idmap needs Linux 6.12 or later; this mount cannot be ID-mapped");
   set_flags_of_init_reply(body,
@@ -265,7 +269,7 @@ void Bridge::on_init(fuse_conn_info& connection) {
   connection.max_background = options_.background_qlen;
   connection.congestion_threshold = options_.congestion_threshold;
   connection.time_gran = std::max(options_.attr_times_granularity_ns, 1u);
-  invalidator_.set_can_expire(connection.proto_minor >= 38);
+  invalidator_.set_version(connection.proto_minor);
   log_.info("the kernel uses FUSE protocol {}.{}", connection.proto_major, connection.proto_minor);
   is_initialised_ = true;
   changed_.notify_all();

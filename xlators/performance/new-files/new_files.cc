@@ -21,6 +21,7 @@
 
 #include "core/xlator.h"
 #include "protocol/compound_keys.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/quota_keys.h"
 #include "xlators/performance/new-files/new_file.h"
 
@@ -148,7 +149,7 @@ Result<PrePostReply> NewFiles::set_attributes(Call& call, F& op) {
   if (file->has_passed_data || !begin_holding(*file)) return every(call, op);
   const Iatt before = file->stat;
   file->call = call;
-  file->hold(op.stbuf, op.valid, lane().wall_time());
+  file->hold(op.stbuf, op.valid, server_time(inodes(), lane()));
   return PrePostReply{.prestat = before, .poststat = file->stat};
 }
 

@@ -16,6 +16,7 @@
 #include "name_hints.h"
 #include "protocol/fops/effects.h"
 #include "protocol/fops/gone.h"
+#include "protocol/fops/server_clock.h"
 
 namespace ashlar {
 namespace {
@@ -152,7 +153,7 @@ class QuickRead final : public EveryFopXlator<QuickRead> {
   }
   Query ask(bool names_inode) const {
     return {.asked = lane().now(),
-            .wall = lane().wall_time(),
+            .wall = server_time(inodes(), lane()),
             .change = contents_.last_change(),
             .names_inode = names_inode};
   }

@@ -19,6 +19,8 @@
 #include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "protocol/cluster/locations.h"
+#include "protocol/cluster/lock_guard.h"
+#include "protocol/cluster/mapping_lock.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/quota_keys.h"
 #include "xlators/performance/write-behind/write_queue.h"
@@ -48,7 +50,7 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>,
     /// A larger write would take two round trips: Linux limits a send buffer to 4 MiB by default.
     Size aggregate{.bytes = 3 << 20};
     bool trickling = true;
-    bool strict_direct = false;
+    bool strict_direct = true;
     bool strict_order = false;
     bool resync_after_fsync = false;
     bool pass_through = false;
@@ -312,7 +314,7 @@ Result<Write::Reply> WriteBehind::write_through(Call& call, Write& op) {
   const bool knows_room = state && state->room;
   const FdPtr keep = op.fd;
   if (knows_room) op.xdata.set_int(quota_keys::room, 1);
-  Result<Write::Reply> reply = next(call, op);
+  Result<Write::Reply> reply = LockGuard::send(*keep, [&] { return next(call, op); });
   if (knows_room && reply) {
     state->room = quota_keys::room_in(reply->xdata).value_or(*state->room);
     state->room_at = lane().now();
@@ -473,6 +475,8 @@ void WriteBehind::end_flush(WriteQueue& queue) {
 /// same owner. An unlock waits for the writes to all files: the next holder of the lock, on any
 /// client, must see them, and a lock often protects other files than the locked one.
 Result<Lk::Reply> WriteBehind::fop(Call& call, Lk& op) {
+  // It guards no writes, and a flush or an unlock in flight may be waiting for it.
+  if (call.lk_owner == mapping_lock::owner()) return next(call, op);
   const FdPtr fd = op.fd;
   WriteQueue& queue = queue_of(fd->inode());
   if (queue.wait_for_flushes() == Wake::canceled) return raise(Errno::canceled);

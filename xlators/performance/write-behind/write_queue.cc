@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/runtime/reached.h"
+#include "protocol/cluster/lock_guard.h"
 #include "protocol/inode_keys.h"
 #include "protocol/monitoring/trace.h"
 
@@ -278,6 +279,7 @@ void WriteQueue::send(Chunks::iterator chunk) {
       reached("write-behind: an append in doubt is not retried");
       give_up(*chunk);
     }
+    if (LockGuard::predates_loss(*fd)) give_up(*chunk);
     changed_.notify_all();
     const auto is_given_up = [&] { return chunk->is_given_up; };
     const Nanos again_at = outlet_.queue_lane().now() + retry_after;

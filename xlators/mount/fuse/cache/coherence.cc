@@ -16,7 +16,7 @@ void Bridge::drop_pages(std::uint64_t id, std::uint64_t content_serial) {
   const Node* before = nodes_.find(id);
   if (!before) return;
   const std::uint64_t version = before->pages.number();
-  const bool is_stable = before->pages.is_stable(lane_.wall_time());
+  const bool is_stable = before->pages.is_stable(server_time());
   if (before->may_have_pages) invalidator_.at_once({{.node = id, .what = Invalidator::What::data}});
   Node* node = nodes_.find(id);
   if (node && is_stable) node->pages.pages_dropped(version);
@@ -43,13 +43,13 @@ bool Bridge::prepare_caches_for_open(std::uint64_t id, std::uint64_t content_ser
   if (node->pages.are_pages_current() || node->pages.are_pages_of(content_serial)) return true;
   // The kernel drops the pages only some time after the reply. A second open may keep them as soon
   // as they count as current, so they have to be gone by then.
-  if (content_serial != 0 || node->pages.is_stable(lane_.wall_time()))
-    drop_pages(id, content_serial);
+  if (content_serial != 0 || node->pages.is_stable(server_time())) drop_pages(id, content_serial);
   return false;
 }
 
 void Bridge::lock_granted(std::uint64_t id) {
-  if (cache_.unknown_names_end() > lane_.now()) this_fiber::sleep_until(cache_.unknown_names_end());
+  const Nanos names_end = std::max(cache_.unknown_names_end(), cache_.end_names_of_files());
+  if (names_end > lane_.now()) this_fiber::sleep_until(names_end);
   cache_.lock_granted();
   // A lock that finds nothing left to revoke still has to wait for an earlier revocation.
   const std::lock_guard turn(revoking_);

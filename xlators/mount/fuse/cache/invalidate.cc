@@ -24,8 +24,12 @@ void Bridge::notify(const Event& event) {
   outdate(changed->gfid);
   constexpr std::uint32_t name_flags = upcall::nlink | upcall::rename | upcall::forget;
   constexpr std::uint32_t data_flags = upcall::size | upcall::forget | upcall::explicit_lookup;
-  if ((changed->flags & name_flags) && node->parent != 0)
-    invalidator_.entry(node->parent, node->name);
+  // A name that is dropped takes the mounts on it along, so a kernel that cannot merely expire it
+  // drops it only if it is gone.
+  const bool is_gone = (changed->flags & upcall::rename) ||
+                       ((changed->flags & upcall::nlink) && changed->stat.nlink == 0);
+  if ((changed->flags & name_flags) && node->parent != 0 && (invalidator_.can_expire() || is_gone))
+    invalidator_.entry_timeout(node->parent, node->name);
   if (changed->flags & data_flags)
     invalidator_.data(node->id);
   else
@@ -50,7 +54,10 @@ void Bridge::trim_nodes() {
     // Directories stay: dropping the name of a process's working directory breaks getcwd(2).
     const bool may_go = node->parent != 0 && node->open_handles == 0 && node->inode &&
                         !node->inode->is_dir() && !node->locks;
-    if (may_go) invalidator_.entry(node->parent, node->name);
+    if (may_go && invalidator_.can_prune())
+      invalidator_.add({.node = node->id, .what = Invalidator::What::unused_names});
+    else if (may_go)
+      invalidator_.entry(node->parent, node->name);
   }
 }
 

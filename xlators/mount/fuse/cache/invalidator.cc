@@ -16,7 +16,7 @@ namespace {
 /// ENOENT means that the kernel does not have the object cached any more; the other errors mean
 /// that the session is over. Neither leaves stale data behind.
 template <class Body>
-void send_notification(int device, fuse_notify_code code, Body body, iovec tail = {}) {
+void send_notification(int device, std::int32_t code, Body body, iovec tail = {}) {
   fuse_out_header header{};
   header.len = static_cast<std::uint32_t>(sizeof header + sizeof body + tail.iov_len);
   header.error = code;
@@ -46,6 +46,16 @@ void notify_size(int device, const Invalidator::Item& item) {
       {.iov_base = nullptr, .iov_len = 1});
 }
 
+/// FUSE_NOTIFY_PRUNE, which older versions of linux/fuse.h lack.
+void notify_prune(int device, std::uint64_t node) {
+  constexpr std::int32_t code = 9;
+  struct {
+    std::uint32_t count, padding;
+    std::uint64_t spare, node;
+  } body{.count = 1, .padding = 0, .spare = 0, .node = node};
+  send_notification(device, code, body);
+}
+
 void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
   using What = Invalidator::What;
   switch (item.what) {
@@ -67,6 +77,8 @@ void notify_kernel(int device, bool can_expire, const Invalidator::Item& item) {
       return notify_entry(device, item, false);
     case What::last_byte:
       return notify_size(device, item);
+    case What::unused_names:
+      return notify_prune(device, item.node);
   }
 }
 

@@ -23,6 +23,7 @@ class Invalidator {
     entry_timeout,      ///< The name is looked up again at its next use.
     directory_timeout,  ///< The same for a directory, whose name must never be dropped.
     last_byte,          ///< The file grows to include the byte at `offset`.
+    unused_names,       ///< The node loses the names that nothing uses or is mounted on.
   };
   struct Item {
     std::uint64_t node = 0;  ///< For a name, its directory.
@@ -36,9 +37,19 @@ class Invalidator {
   void start(int device);
   /// Discards the pending invalidations and stops, without waiting for the kernel. Suspends.
   void stop();
+  /// `minor` is that of the kernel's protocol.
+  void set_version(unsigned minor) {
+    constexpr unsigned with_expiry = 38, with_pruning = 45;
+    can_expire_ = minor >= with_expiry;
+    can_prune_ = minor >= with_pruning;
+  }
+  /// For an older protocol that announces the feature, as that of RHEL 9 does.
+  void allow_expiry() { can_expire_ = true; }
   /// Whether the kernel can end the timeout of a name without dropping it (Linux 6.2). Otherwise
   /// names of files are dropped instead, and names of directories keep their timeout.
-  void set_can_expire(bool can_expire) { can_expire_ = can_expire; }
+  bool can_expire() const { return can_expire_; }
+  /// Whether the kernel knows What::unused_names (Linux 6.18).
+  bool can_prune() const { return can_prune_; }
 
   /// Returns when the kernel has handled all items. Suspends. The calling request must not be one
   /// for which the kernel holds the lock of a directory or a page that the items concern.
@@ -69,7 +80,7 @@ class Invalidator {
   void send(std::deque<Item> items);
 
   int device_ = -1;
-  bool can_expire_ = false;
+  bool can_expire_ = false, can_prune_ = false;
   std::deque<Item> due_, under_way_;
   std::size_t waiting_requests_ = 0;
   std::vector<std::unique_ptr<NotifierThread>> idle_threads_;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "protocol/fops/server_clock.h"
+
 namespace ashlar::fuse {
 
 /// The kernel starts a timeout only when the calling thread runs again, hence the margin.
@@ -19,9 +21,11 @@ double KernelCache::grant_name(Node& node, EntryName name, Nanos asked) {
     if (options_.nfs_export) return 0;  // the open cannot verify the name, see ops/open.cc
     // A revocation misses a reply that the kernel has received but not yet applied. The name of a
     // lock file must be right in spite of that, and a new file may be the next lock file.
-    const bool is_new = !node.pages.is_stable(lane_.wall_time());
+    const bool is_new = !node.pages.is_stable(server_time(node.inode->table(), lane_));
     if (node.was_locked || (is_new && are_locks_in_use())) return 0;
     if (node.cached_name != name && has_name(node)) return 0;
+    if (lane_.now() < withholds_file_names_until_) return 0;
+    file_names_end_ = end_of(std::min(timeout_s, 1.0));
   }
   sweep();
   node.cached_name = name;
@@ -79,6 +83,13 @@ void KernelCache::renamed(NodeTable& nodes, const EntryName& from, const EntryNa
   names_[to] = moved.mapped();
   if (Node* node = nodes.find(moved.mapped().node); node && node->cached_name == from)
     node->cached_name = to;
+}
+
+/// Programs that lock at intervals would otherwise wait each time.
+Nanos KernelCache::end_names_of_files() {
+  if (can_expire_) return Nanos::min();
+  withholds_file_names_until_ = lane_.now() + std::chrono::hours(2);
+  return file_names_end_;
 }
 
 std::deque<Invalidator::Item> KernelCache::begin_revocation() {

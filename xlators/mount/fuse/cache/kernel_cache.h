@@ -44,6 +44,11 @@ class KernelCache {
   Nanos locked_at() const { return locked_at_; }
   /// A lock was granted within the last two seconds.
   bool are_locks_in_use() const { return lock_used_at_ >= lane_.now() - std::chrono::seconds(2); }
+  /// See Invalidator::can_expire(). A revocation would otherwise detach the mounts on files.
+  void set_can_expire(bool can_expire) { can_expire_ = can_expire; }
+  /// On a kernel that cannot expire names, stops granting those of files, and returns when the
+  /// earlier ones end. It gives up on timeouts that are longer than the default.
+  Nanos end_names_of_files();
   /// Returns the notifications that revoke everything. One revocation runs at a time.
   std::deque<Invalidator::Item> begin_revocation();
   /// The kernel has handled those notifications.
@@ -90,6 +95,8 @@ class KernelCache {
   std::size_t sweep_at_ = 0;                    ///< A number of records.
   Nanos locked_at_ = Nanos::min(), lock_used_at_ = Nanos::min();
   Nanos unknown_names_end_ = Nanos::min();
+  bool can_expire_ = true;
+  Nanos file_names_end_ = Nanos::min(), withholds_file_names_until_ = Nanos::min();
 };
 
 }  // namespace ashlar::fuse

@@ -93,6 +93,7 @@ void MappedWrites::start_deferred(Node& node) {
     Ipc await = unwritten::request(file);
     await.xdata.set_int(unwritten::await_key, 1);
     send_to_each(*use->graph, "performance/write-behind", std::move(await));
+    bridge_.shared_mappings_.update(*use->graph, id);
     tell_connections(*use->graph, mapped_writes::release_ipc, file);
     --deferred_under_way_;
     ended_.notify_all();

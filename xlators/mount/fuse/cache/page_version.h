@@ -24,8 +24,9 @@ struct FileVersion {
 /// * Another client may restore the mtime (cp -p, rsync), so a new ctime also counts as a new
 ///   version.
 /// * A write may leave the times unchanged if it follows another write within the difference of
-///   two clients' clocks, or within one tick of a brick's clock. Pages therefore count as current
-///   only if they were read at least `stable_after_s` after the last change.
+///   two clients' estimates of the bricks' time, or within one tick of a brick's clock. Pages
+///   therefore count as current only if they were read at least `stable_after_s` after the last
+///   change.
 ///
 /// Pages of a younger file can be kept if a delegation shows that its data is the same: the file
 /// then has the same content_keys::serial at both opens.

@@ -128,8 +128,7 @@ std::uint32_t wanted_of(const struct stat& attributes, int to_set, FileTime now,
 Result<Void> setattr(Request& request, fuse_ino_t id, struct stat* attributes, int to_set,
                      fuse_file_info* info) {
   Iatt stbuf;
-  const std::uint32_t valid =
-      wanted_of(*attributes, to_set, request.bridge().lane_.wall_time(), stbuf);
+  const std::uint32_t valid = wanted_of(*attributes, to_set, request.bridge().server_time(), stbuf);
   Iatt result;
   if (to_set & FUSE_SET_ATTR_SIZE) {
     TRY(result, truncate(request, id, static_cast<std::uint64_t>(attributes->st_size), info));

@@ -176,10 +176,12 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
            .flag = static_cast<std::uint32_t>(info->flags),
            .data = Payload(bytes)};
   TRY_VOID(match_append_flag(request, *info, op));
+  if (Node* node = request.bridge().nodes_.find(id); node && info->writepage)
+    request.bridge().shared_mappings_.pages_written(request.graph(), *node);
   if (info->writepage) request.bridge().direct_writes_.copy_into(id, op.offset, bytes.bytes());
   const Handle* handle = request.bridge().find_handle(info->fh);
   const bool is_direct =
-      is_direct_mount(request) ? !info->writepage : handle && handle->writes_directly;
+      !info->writepage && (is_direct_mount(request) || (handle && handle->writes_directly));
   if (Node* node = request.bridge().nodes_.find(id); node && !is_direct)
     node->may_have_pages = true;
   TRY(Write::Reply reply,
@@ -252,6 +254,7 @@ Result<Void> flush(Request& request, fuse_ino_t id, fuse_file_info* info) {
   const InodePtr written = front::lost_writes::is_writer(fd) ? fd->inode() : InodePtr();
   const Result<Flush::Reply> outcome = send_flush(request, std::move(fd));
   fuse_req_interrupt_func(request.raw(), nullptr, nullptr);
+  if (has_locks) request.bridge().shared_mappings_.update(request.graph(), id);
   if (!outcome) return fail(interrupt.came ? Errno::intr : outcome.error().code);
   if (node = request.bridge().nodes_.find(id); node)
     request.bridge().recorder_.changes_completed(request.graph(), *node);
@@ -279,6 +282,7 @@ Result<Void> release(Request& request, fuse_ino_t id, fuse_file_info* info) {
       (void)request.send(op);
     }
   }
+  request.bridge().shared_mappings_.update(request.graph(), id, info->fh);
   // The reply comes first. Otherwise the kernel could resend the request after a crash, when the
   // number belongs to another file.
   request.done();

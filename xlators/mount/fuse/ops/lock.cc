@@ -27,20 +27,9 @@ Result<Flock> to_protocol(const struct flock& lock, const Request& request) {
   return front::to_flock(lock, static_cast<std::uint32_t>(fuse_req_ctx(request.raw())->pid));
 }
 
-/// The xdata of a request for a lock.
-Dict lock_xdata(const Bridge& bridge) {
-  Dict xdata;
-  if (bridge.recorder_.can_reclaim_locks()) xdata.set_int(lock_keys::keep, 1);
-  return xdata;
-}
-
 void record_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, const Flock& lock) {
-  Node* node = request.bridge().nodes_.find(id);
-  if (!node) return;
-  if (!node->locks) node->locks = std::make_unique<front::LockRecords>();
-  node->locks->set(front::LockRecord::of(lock, info.fh));
-  if (node->locks->empty()) node->locks.reset();
-  request.bridge().recorder_.locks_changed(*node);
+  if (Node* node = request.bridge().nodes_.find(id))
+    request.bridge().record_lock(*node, info.fh, lock);
 }
 
 void release_lock(BlockedLock& blocked) {
@@ -105,7 +94,7 @@ Result<Lk::Reply> wait_for_lock(Request& request, fuse_ino_t id, const fuse_file
                                                          .call = request.call(),
                                                          .fd = std::move(fd),
                                                          .flock = lock,
-                                                         .xdata = lock_xdata(request.bridge())});
+                                                         .xdata = request.bridge().lock_xdata()});
     std::list<WaitingLock>& waiting = request.bridge().waiting_locks_;
     const auto place = waiting.emplace(waiting.end());
     place->fiber = &request.spawn_background([blocked] { run_blocked(*blocked); });
@@ -219,10 +208,31 @@ Result<Lk::Reply> try_lock(Request& request, fuse_ino_t id, const fuse_file_info
   Lk op{.fd = std::move(fd),
         .cmd = LockCmd::setlk,
         .flock = lock,
-        .xdata = lock_xdata(request.bridge())};
+        .xdata = request.bridge().lock_xdata()};
   TRY(Lk::Reply reply, request.send(op));
   if (lock.type != Flock::unlock) record_lock(request, id, info, lock);
   return reply;
+}
+
+/// The mapping lock precedes the end of a write lock, so that no other client gets in between.
+Result<Void> change_lock(Request& request, fuse_ino_t id, const fuse_file_info& info,
+                         const Flock& lock, bool wait) {
+  Bridge& bridge = request.bridge();
+  const SharedMappings::Change change(bridge.shared_mappings_, id, lock);
+  const std::uint64_t returns = bridge.mapped_writes_.begin_request(id, lock);
+  bridge.shared_mappings_.update(request.graph(), id);
+  Lk::Reply reply;
+  if (wait && lock.type != Flock::unlock) {
+    TRY(reply, wait_for_lock(request, id, info, lock));
+    record_lock(request, id, info, lock);
+  } else {
+    TRY(reply, bridge.lock_requests_.run([&] { return try_lock(request, id, info, lock); }));
+  }
+  if (lock.type != Flock::unlock) {
+    bridge.mapped_writes_.lock_granted(id, reply, returns);
+    refresh_caches(request, id, info, reply);
+  }
+  return Void{};
 }
 
 Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& info, Flock lock,
@@ -230,29 +240,21 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
   request.set_lock_owner(info.lock_owner);
   lock.lk_owner = request.call().lk_owner;
   if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
-  const std::uint64_t returns = request.bridge().mapped_writes_.begin_request(id, lock);
-  Lk::Reply reply;
-  if (wait && lock.type != Flock::unlock) {
-    TRY(reply, wait_for_lock(request, id, info, lock));
-    record_lock(request, id, info, lock);
-  } else {
-    TRY(reply,
-        request.bridge().lock_requests_.run([&] { return try_lock(request, id, info, lock); }));
-  }
-  if (lock.type != Flock::unlock) {
-    request.bridge().mapped_writes_.lock_granted(id, reply, returns);
-    refresh_caches(request, id, info, reply);
-  }
+  const Result<Void> changed = change_lock(request, id, info, lock, wait);
+  request.bridge().shared_mappings_.update(request.graph(), id);
+  TRY_VOID(changed);
   request.done();
   return Void{};
 }
 
-Result<Void> getlk(Request& request, fuse_ino_t, fuse_file_info* info, struct flock* wanted) {
+Result<Void> getlk(Request& request, fuse_ino_t id, fuse_file_info* info, struct flock* wanted) {
   request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
   TRY(Flock lock, to_protocol(*wanted, request));
   lock.lk_owner = request.call().lk_owner;
-  Lk op{.fd = std::move(fd), .cmd = LockCmd::getlk, .flock = lock};
+  Lk op{.fd = std::move(fd),
+        .cmd = LockCmd::getlk,
+        .flock = request.bridge().shared_mappings_.without_own_lock(id, lock)};
   TRY(Lk::Reply reply, request.send(op));
   const struct flock found = front::to_posix(reply.flock);
   request.with([&](fuse_req_t raw) { fuse_reply_lock(raw, &found); });
@@ -285,6 +287,19 @@ Result<Void> flock(Request& request, fuse_ino_t id, fuse_file_info* info, int op
 }
 
 }  // namespace
+
+Dict Bridge::lock_xdata() const {
+  Dict xdata;
+  if (recorder_.can_reclaim_locks()) xdata.set_int(lock_keys::keep, 1);
+  return xdata;
+}
+
+void Bridge::record_lock(Node& node, std::uint64_t handle, const Flock& lock) {
+  if (!node.locks) node.locks = std::make_unique<front::LockRecords>();
+  node.locks->set(front::LockRecord::of(lock, handle));
+  if (node.locks->empty()) node.locks.reset();
+  recorder_.locks_changed(node);
+}
 
 void add_lock_operations(fuse_lowlevel_ops& ops) {
   ops.getlk = operation<&getlk>;

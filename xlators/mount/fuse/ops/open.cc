@@ -137,21 +137,23 @@ int flags_for_bricks(const MountOptions& options, int flags) {
 
 /// The page cache copies each write into pages that the next open drops, and splits it at page
 /// boundaries. Another client's append could land between the parts, so appends always bypass it.
+/// Before Linux 6.6, such a descriptor cannot have a shared mapping.
 /// Other write-only descriptors use it if someone will read the pages. They cannot be mapped.
 void choose_caching(Bridge& bridge, fuse_file_info& info) {
   const MountOptions& options = bridge.options_;
   info.direct_io = options.direct_io == MountOptions::DirectIo::on;
   Handle* handle = bridge.find_handle(info.fh);
-  if (options.direct_io != MountOptions::DirectIo::automatic || !handle || handle->is_readable)
-    return;
+  if (options.direct_io != MountOptions::DirectIo::automatic || !handle) return;
+  // With the kernel's write-back cache, all handles are readable, and the kernel finds the end.
+  const bool appends = (info.flags & O_APPEND) != 0;
+  if (handle->is_readable && (!appends || options.kernel_writeback_cache)) return;
   const Node* node = bridge.nodes_.find(handle->node);
   // Only a write through the pages makes the kernel remove the file's capabilities.
   const bool needs_pages = (node && node->readable_handles > 0) || options.capability ||
                            options.selinux ||
                            options.fopen_keep_cache == MountOptions::KeepCache::on;
   // For O_DIRECT the kernel bypasses the pages by itself, and keeps them coherent.
-  handle->writes_directly =
-      (info.flags & O_APPEND) != 0 || (!needs_pages && (info.flags & O_DIRECT) == 0);
+  handle->writes_directly = appends || (!needs_pages && (info.flags & O_DIRECT) == 0);
   info.direct_io = handle->writes_directly;
 }
 

@@ -144,7 +144,20 @@ TEST_F(FuseConsistency, TheNameOfALockedFileIsNotCached) {
   });
 }
 
+/// Such a kernel would detach whatever is mounted on the name.
+TEST_F(FuseConsistency, AfterALockAKernelThatCannotExpireNamesCachesNoneOfFiles) {
+  with_file({}, [&] {
+    child->on<Lookup>([&](Call&, Lookup&) { return Lookup::Reply{.stat = iatt(9)}; });
+    EXPECT_EQ(entry("other").entry_valid, 1u);
+    const Nanos granted_at = lane.now();
+    EXPECT_EQ(lock(open(file, O_RDWR)), 0);
+    EXPECT_GE(lane.now() - granted_at, std::chrono::seconds(1));
+    EXPECT_EQ(entry("other").entry_valid, 0u);
+  });
+}
+
 TEST_F(FuseConsistency, ALookupThatALockOvertakesIsNotCached) {
+  kernel_minor = 38;
   with_file({}, [&] {
     const std::uint64_t handle = open(file, O_RDWR);
     Condition changed;

@@ -109,12 +109,13 @@ class FuseTest : public testing::Test {
   std::unique_ptr<FuseBridge> bridge;
   std::unique_ptr<KernelSide> kernel;
   fuse_init_out handshake{};
+  std::uint32_t kernel_minor = 36;  ///< The version of the protocol.
 
  private:
   std::uint64_t send_init() {
     fuse_init_in in{};
     in.major = FUSE_KERNEL_VERSION;
-    in.minor = 36;
+    in.minor = kernel_minor;
     in.max_readahead = 131072;
     in.flags = 0xffffffff & ~FUSE_INIT_EXT;
     return kernel->send(FUSE_INIT, 0, KernelSide::bytes_of(in));
