@@ -41,6 +41,8 @@ struct Capability {
   Outcome<MountFlags> parse() const;
   /// Whether the mode forbids a second target on the node.
   bool is_exclusive() const;
+  /// Whether the mode lets several nodes write.
+  bool has_several_writers() const { return mode == AccessMode::multi_node_multi_writer; }
 };
 
 }  // namespace ashlar::csi

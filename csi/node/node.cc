@@ -82,7 +82,8 @@ Outcome<Void> Node::publish(const PublishRequest& request, Deadline deadline) {
                    .claim = request.claim,
                    .mount_key = wanted.mount.key(),
                    .arguments = short_digest(arguments),
-                   .is_exclusive = capability.is_exclusive()};
+                   .is_exclusive = capability.is_exclusive(),
+                   .is_only_writer = !is_read_only && !capability.has_several_writers()};
 
   const auto work = [this, wanted](Operations<Void>::Progress&) -> Outcome<Void> {
     TRY_VOID(record(wanted.target));
@@ -91,6 +92,7 @@ Outcome<Void> Node::publish(const PublishRequest& request, Deadline deadline) {
     // The record of a failed call would keep other targets out, and the volume mounted.
     TRY(const std::optional<std::string> earlier, mounted_volume(wanted.target.path));
     if (!earlier) TRY_VOID(state_.forget_target(wanted.target.path));
+    TRY_VOID(claim_locks_.release_unused());
     return mounted;
   };
   return operations_.run(wanted.target.path,
@@ -100,8 +102,10 @@ Outcome<Void> Node::publish(const PublishRequest& request, Deadline deadline) {
 
 Outcome<Void> Node::record(const Target& target) {
   const std::lock_guard lock(mutex_);
-  TRY(const std::optional<Target> same, state_.target(target.path));
-  if (same == target) return Void{};
+  TRY(std::optional<Target> same, state_.target(target.path));
+  // The record of the previous release lacks this field.
+  if (same) same->is_only_writer = target.is_only_writer;
+  if (same == target) return state_.save(target);
   if (same)
     return refuse(Code::already_exists,
                   fmt::format("{} is already published on {} with other arguments", same->claim,
@@ -121,6 +125,7 @@ Outcome<Void> Node::mount(const Publication& publication) {
   const std::string mount_point = state_.mount_point(publication.target.mount_key);
   TRY(const std::string mount_id, request_mount(state_, publication.mount));
   TRY_VOID(holders_.hold(publication.target.mount_key, mount_id));
+  TRY_VOID(claim_locks_.hold(publication.target));
   TRY(const std::optional<std::string> present, mounted_volume(path));
   if (present == mount_id) return Void{};
 
@@ -154,6 +159,7 @@ Outcome<Void> Node::unmount(const std::string& claim, const std::string& path) {
   // Files in the directory are somebody's data, so they stay.
   const int error = ::rmdir(path.c_str()) == 0 ? 0 : errno;
   TRY_VOID(state_.forget_target(path));
+  TRY_VOID(claim_locks_.release_unused());
   if (target && error != 0 && error != ENOENT) return cannot("remove the target", path, error);
   return Void{};
 }

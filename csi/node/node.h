@@ -11,6 +11,7 @@
 #include "csi/capability.h"
 #include "csi/config.h"
 #include "csi/names.h"
+#include "csi/node/claim_locks.h"
 #include "csi/node/holders.h"
 #include "csi/node/mounts.h"
 #include "csi/operations.h"
@@ -37,7 +38,7 @@ class Node {
  public:
   /// Both objects must live until the process ends.
   Node(ConfigFile& config, const StateDirectory& state)
-      : config_(config), state_(state), holders_(state) {}
+      : config_(config), state_(state), holders_(state), claim_locks_(state) {}
 
   Outcome<Void> publish(const PublishRequest& request, Deadline deadline);
   /// It needs no answer from the mount or the mounter.
@@ -65,6 +66,7 @@ class Node {
   ConfigFile& config_;
   const StateDirectory state_;
   Holders holders_;
+  ClaimLocks claim_locks_;
   Operations<Void> operations_;
   std::mutex mutex_;
   std::map<std::string, std::shared_future<StatfsResult>> statfs_calls_;

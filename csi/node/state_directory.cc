@@ -26,7 +26,8 @@ Outcome<std::optional<Target>> read_target(const std::string& file) {
                 .claim = text_in(fields, "claim"),
                 .mount_key = text_in(fields, "mount"),
                 .arguments = text_in(fields, "arguments"),
-                .is_exclusive = flag_in(fields, "is_exclusive")};
+                .is_exclusive = flag_in(fields, "is_exclusive"),
+                .is_only_writer = flag_in(fields, "is_only_writer")};
 }
 
 Outcome<std::vector<std::string>> names_in(const std::string& directory) {
@@ -83,7 +84,8 @@ Outcome<Void> StateDirectory::save(const Target& target) const {
                                                {"claim", target.claim},
                                                {"mount", target.mount_key},
                                                {"arguments", target.arguments},
-                                               {"is_exclusive", target.is_exclusive}});
+                                               {"is_exclusive", target.is_exclusive},
+                                               {"is_only_writer", target.is_only_writer}});
   const Errno error = replace_file(record_path(target.path), text, SyncPolicy::none);
   if (error != Errno::ok) return cannot("record", target.path, static_cast<int>(error));
   return Void{};

@@ -29,6 +29,7 @@ struct Target {
   std::string mount_key;  ///< VolumeMount::key()
   std::string arguments;  ///< A digest of the other arguments of the call.
   bool is_exclusive = false;
+  bool is_only_writer = false;  ///< It is writable, and no other node may write to the claim.
 
   friend bool operator==(const Target&, const Target&) = default;
 };

@@ -229,3 +229,15 @@ def test_a_claim_with_the_option_idmap_serves_a_pod_in_a_user_namespace(box):
     claim, worker = site.controller.create("claim"), site.worker()
     worker.host.run(["python3", "-c", IN_POD, worker.publish(claim, flags=["idmap"]), "0", "touch file"])
     assert (site.path(claim) / "file").stat().st_uid == 0
+
+
+def test_only_one_node_writes_to_a_claim_with_such_an_access_mode(box):
+    site, first = site_and_worker(box)
+    claim, second = site.controller.create("claim"), site.worker()
+    (first.publish(claim, mode=csi.SINGLE_NODE_MULTI_WRITER) / "file").write_text("kept")
+    first.publish(claim, "second pod", mode=csi.SINGLE_NODE_MULTI_WRITER)
+    first.unpublish(claim)
+    refusal("FAILED_PRECONDITION", second.publish, claim, mode=csi.SINGLE_NODE_MULTI_WRITER)
+    second.publish(claim, "reader", readonly=True, mode=csi.SINGLE_NODE_MULTI_WRITER)
+    first.unpublish(claim, "second pod")
+    assert (second.publish(claim, mode=csi.SINGLE_NODE_MULTI_WRITER) / "file").read_text() == "kept"
