@@ -36,6 +36,12 @@ bool is_forced(const ResetOptions& command) { return command.force; }
 Outcome<Void> check_shards(Services& services, const Volume& before, const Volume& after) {
   constexpr const char* key = "features.shard";
   if (!is_enabled(before, key) || is_enabled(after, key)) return Void{};
+  for (const Pool::Node& node : services.pool.others())
+    if (!node.is_connected && std::ranges::contains(before.bricks, node.contact.uuid, &Brick::node))
+      return refuse(
+          fmt::format("Volume {} may have files in shards on {}, which is not connected. Start "
+                      "that node first.",
+                      before.name, node.name()));
   TRY(const std::vector<Json> others,
       services.bricks.run_on_peers(brick_action::has_shards, before, before.bricks));
   const bool is_used =

@@ -154,7 +154,9 @@ def test_objects_beyond_a_limit_are_reported_and_hold_nothing_back(box):
         os.link(session.source / "link0", session.source / f"link{number}")
     session.set_up()
     session.wait_until_synced()
-    reach_checkpoint(session)  # with a new worker, which does not read those records again
+    session.command("config", "checkpoint", "now")  # starts a new worker, which does not read those records again
+    session.wait_until_synced()
+    assert session.status()["checkpoint_completed"] == "No"
     assert (session.target / "crowded").read_text() == "data"
     failed = session.status()["failed_items"]
     assert "xattrs are not copied" in failed and "Too many links" in failed, failed

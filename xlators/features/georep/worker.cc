@@ -258,7 +258,7 @@ class Worker final : public Xlator {
     if (next.checkpoint_s != options_.checkpoint_s) next.checkpoint_reached_s = 0;
     next.checkpoint_s = options_.checkpoint_s;
     if (next.checkpoint_s != 0 && next.checkpoint_reached_s == 0 &&
-        next.synced_s > next.checkpoint_s) {
+        next.synced_s > next.checkpoint_s && backlog_->summary().skipped == 0) {
       next.checkpoint_reached_s = lane().wall_time().sec;
       must_store = true;
     }
