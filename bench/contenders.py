@@ -69,10 +69,12 @@ class Managed:
         self.has_copies = "replica" in words
         self.has_fragments = "disperse" in words
         settings = dict(options)
-        has_bitrot = settings.pop("features.bitrot", "off") == "on"  # `volume set` does not accept this key
+        if not which.is_ashlar:  # Ashlar's direct writes wait for the bricks by default
+            settings.setdefault("performance.strict-o-direct", "on")
+        bitrot = settings.pop("features.bitrot", None)  # `volume set` does not accept this key
         self.volume = Volume.create(self.server, "bench", home, options=settings.items(), form=words, bricks=bricks)
-        if has_bitrot:
-            self.server.gluster("volume", "bitrot", self.volume.name, "enable")
+        if bitrot:
+            self.server.gluster("volume", "bitrot", self.volume.name, "enable" if bitrot == "on" else "disable")
         self._mount = None
         self.move_client(round_trip_us)
 

@@ -36,9 +36,13 @@ class _Contender:
         self._volume = Volume(self._server, "bench", *(disk.path / "brick" for disk in disks))
         bricks = map(self._volume.brick_name, range(len(disks)))
         self._server.gluster("volume", "create", "bench", *contenders.FORMS[options.volume][0], *bricks, "force")
+        if not product.is_ashlar:  # Ashlar's direct writes wait for the bricks by default
+            self._volume.set("performance.strict-o-direct", "on")
         for key, value in settings:
-            if (key, value) == ("features.bitrot", "on"):
-                self._server.gluster("volume", "bitrot", "bench", "enable")
+            if key == "features.bitrot":  # `volume set` does not accept this key
+                self._volume.start()
+                self._server.gluster("volume", "bitrot", "bench", "enable" if value == "on" else "disable")
+                self._volume.stop()
             else:
                 self._volume.set(key, value)
 

@@ -55,7 +55,8 @@ def compare_files_and_streams(sides: list[Side], options: Namespace) -> Values:
 @experiment("bitrot", Row("small files, time", "x", at_most=1 / 0.9), Row("small files, CPU time", "x"),
             Row("stream, time", "x", at_most=1 / 0.85), Row("stream, CPU time", "x"))
 def block_checksums(box: Any, options: Namespace) -> Values:
-    return _files_and_streams(box, options, lambda volume, is_on: is_on and enable(volume))
+    return _files_and_streams(box, options,
+                              lambda volume, is_on: enable(volume) if is_on else bitrot(volume, "disable"))
 
 
 # The simulated link has no bandwidth limit, so a stream pays all the CPU time of the checksums.
@@ -87,6 +88,8 @@ def direct_writes(box: Any, options: Namespace) -> Values:
         volume = DiskVolume.on_disks(node, "single", options=[("client.near-links", "off")], name=name)
         if name == "checked":
             enable(volume)
+        else:
+            bitrot(volume, "disable")
         files[name] = node.mount(node, name) / "file"
         files[name].write_bytes(random.randbytes(sized(options, 64, smoke=4) * MIB))
         volume.sync()

@@ -34,7 +34,8 @@ def _is_scrubber_idle(volume: Any) -> bool:
 
 
 def _prepare_scrub(volume: Any) -> None:
-    bitrot.bitrot(volume, "enable")
+    for verb in ("disable", "enable"):
+        bitrot.bitrot(volume, verb)
     bitrot.bitrot(volume, "scrub-throttle", "aggressive")
     wait_for("the checksums", lambda: _is_scrubber_idle(volume), timeout_s=3600, poll_s=0.5)
 
