@@ -226,11 +226,12 @@ def a_copy_is_correct_with_bitrot_detection_and_a_damaged_source(box, kind):
     write(mount / "source", SMALLER)
     cp(mount, "source", "sound")
     bitrot.scrub(volume)
-    assert bitrot.total(volume, "errorCount") == 0 and not marked(volume)
+    assert bitrot.total(volume, "errorCount") == 0
     bitrot.flip(volume.bricks[0] / "source", 5 * MIB)
     cp(mount, "source", "of the damaged")
     assert_content(second_mount(volume), ("sound", "of the damaged"), SMALLER)
-    volume.node.gluster("volume", "heal", volume.name)
+    bitrot.scrub(volume)  # the clone shares the bad block
+    wait_for("the repair", lambda: bitrot.total(volume, "errorCount") == 0, poll_s=0.5)
     volume.wait_until_healed()
     volume.kill_brick(index=1)
     assert_content(second_mount(volume), ("sound", "of the damaged"), SMALLER)
@@ -342,8 +343,8 @@ def test_a_volume_that_has_become_read_only_refuses_a_clone(box):
     assert (mount / "late").stat().st_size == 0
 
 
-def test_a_limit_on_bandwidth_counts_copies_but_not_shared_extents(box):
-    volume, mount = start(box, "single")
+def bytes_charged_for_a_copy(box, file_system):
+    volume, mount = start(box, "single", file_system=file_system)
     write(mount / "source", SMALLER)
     qos.qos(volume, "set", "uid", USER, "bandwidth", "1GB")
     wait_for("the rule", lambda: qos.rules(volume, "status"))
@@ -351,12 +352,15 @@ def test_a_limit_on_bandwidth_counts_copies_but_not_shared_extents(box):
     def charged(name):
         return sum(metrics(volume.node).get(f"ashlar_qos_{name}_total", {}).values())
 
-    cp(mount, "source", "shared")
+    cp(mount, "source", "copy")
     wait_for("the request", lambda: charged("requests") > 0)
-    assert charged("bytes") < MIB
-    bitrot.enable(volume)
-    cp(mount, "source", "copied")
-    wait_for("the copied bytes", lambda: charged("bytes") >= len(SMALLER))
+    return lambda: charged("bytes")
+
+
+def test_a_limit_on_bandwidth_counts_copies_but_not_shared_extents(box):
+    assert bytes_charged_for_a_copy(box, "xfs")() < MIB
+    charged = bytes_charged_for_a_copy(box, "ext4")
+    wait_for("the copied bytes", lambda: charged() >= len(SMALLER))
 
 
 def test_gluster_clone_reports_results_and_errors(box):

@@ -39,7 +39,7 @@ def test_every_option_of_the_table_prints_its_note(box):
     ending_delegations = {one.cause.partition("=")[0] for one in SOURCE["exclusions"]() if one.feature == "delegations"}
     for feature, cause, needs in SOURCE["exclusions"]():
         key, _, values = cause.partition("=")
-        if cause in SOURCE["PROPERTIES"] or {"s3", "features.quota", "features.bitrot"} & {key, *needs}:
+        if cause in SOURCE["PROPERTIES"] or {"s3", "features.quota", "features.bitrot=on"} & {key, *needs}:
             continue
         value = values.split("|")[0] or CHANGED.get(key, "on")
         needed = [need for need in needs if need in ("features.trash", "features.recycle-days")]
@@ -88,8 +88,7 @@ def test_a_setting_that_switches_nothing_off_has_no_note(box):
 def test_other_commands_print_notes(box):
     volume = new_volume(box.node(), options=(WRITE, ("features.uss", "on")))
     assert notes(volume, "quota", "enable") == ["features.quota is on, which switches off write delegations."]
-    assert notes(volume, "bitrot", "enable") == [
-        "features.bitrot is on, which switches off the sharing of space between file clones."]
+    assert notes(volume, "bitrot", "enable") == []
     assert notes(volume, "profile", "start")[0] == (
         "diagnostics.count-fop-hits is on, which switches off short-circuit reads.")
     assert notes(volume, "s3", "enable") == [

@@ -131,7 +131,7 @@ def test_options_have_their_effect(box):
         except (OSError, AssertionError, TypeError) as problem:
             wrong.append(f"{option}: {problem!r}")
         mount.unmount()
-    for option in ("ro", "acl", "capability", "aux-gfid-mount", "enable-ino32", "noatime", "nodev"):
+    for option in ("ro", "sync", "dirsync", "capability", "aux-gfid-mount", "enable-ino32", "noatime", "nodev"):
         if _holds(EFFECTS[option], plain):
             wrong.append(f"{option}: the same without it")
     assert not wrong, "\n".join(wrong)
