@@ -2,6 +2,7 @@
 #include <sys/xattr.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "protocol/brick/client_link.h"
 #include "protocol/names/name_votes.h"
