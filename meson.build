@@ -22,6 +22,8 @@ project_args = [
 if cpp.get_id() == 'gcc'
   # Sources that are compiled together may use types of their own in types of their own.
   project_args += '-Wno-subobject-linkage'
+  # These are GCC's defaults from -O2 on. Without them, it rejects the precompiled header for code at -O1.
+  project_args += cpp.get_supported_arguments('-munroll-only-small-loops', '-mvzeroupper')
   # The compiler collects its garbage less often. This saves time, and does not change the object files.
   project_args += '--param=ggc-min-heapsize=2097152'
   if get_option('optimization') == '1'
