@@ -43,8 +43,9 @@ add_project_arguments(project_args, language: 'cpp')
 if get_option('b_sanitize') == 'none'
   # Fibers have small stacks. Frames are larger without optimization, and with the red zones of the sanitizers.
   add_project_arguments(is_development ? [] : '-Wframe-larger-than=8192', language: 'cpp')
-  # Newer versions of Meson turn on the standard library's bounds checks, which would slow the data path.
-  add_project_arguments('-U_GLIBCXX_ASSERTIONS', language: 'cpp')
+  # The standard library's bounds checks would slow the data path. Newer versions of Meson turn them on, and so does
+  # the library itself without optimization. The builds with sanitizers keep them.
+  add_project_arguments('-U_GLIBCXX_ASSERTIONS', is_development ? '-D_GLIBCXX_NO_ASSERTIONS' : [], language: 'cpp')
 endif
 # Nothing replaces the functions of our libraries, so calls within one need not be indirect.
 if get_option('optimization') in ['2', '3']

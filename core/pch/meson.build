@@ -6,7 +6,7 @@ if cpp.get_id() == 'gcc' or is_development
   # Ninja rebuilds this library whenever the flags change, and the header depends on it.
   pch_probe = static_library('pch-probe', 'probe.cc',
     include_directories: root_inc, dependencies: [threads_dep, fmt_dep], override_options: ['unity=off'])
-  pch_header = is_development ? 'development.h' : 'common.h'
+  pch_header = is_development ? '../../tools/development_pch.h' : 'common.h'
   pch_files = custom_target('common.h.gch', input: ['probe.cc', pch_header, pch_probe],
     output: ['common.h.gch', 'common.h.gch.sum'], depfile: 'common.h.gch.d',
     command: [precompile, '@INPUT0@', '@INPUT1@', '@OUTPUT0@', '@DEPFILE@',

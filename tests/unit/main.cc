@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 #include <span>
@@ -53,6 +54,9 @@ std::string select_cases(std::span<char*> sources) {
   }
   std::string filter = GTEST_FLAG_GET(filter);
   if (!filter.contains('-')) filter += '-';
+  // GoogleTest ignores the variable if the command line has a filter.
+  if (const char* common = std::getenv("GTEST_FILTER"); common && *common == '-')
+    filter += fmt::format(":{}", common + 1);
   std::set<std::string> names;
   for (const auto& [name, source] : cases) {
     if (!source.ends_with(".cc")) return fmt::format("move {} from a header into a source", name);

@@ -9,6 +9,7 @@
 #include "glusterd/health/health.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/server/cli_server.h"
+#include "tests/unit/body_ref.h"
 
 namespace ashlar::glusterd {
 namespace fs = std::filesystem;
@@ -55,7 +56,7 @@ class Operations : public testing::Test {
   }
 
   /// Runs the body on a fiber, with the daemon's parts as they come up after a start.
-  void with_daemon(const std::function<void()>& body) {
+  void with_daemon(BodyRef<> body) {
     SimLane lane(1);
     lane.spawn([&] {
       Parts parts(lane, settings_);

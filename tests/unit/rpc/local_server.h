@@ -10,6 +10,7 @@
 #include "rpc/client.h"
 #include "rpc/server.h"
 #include "rpc/shm/link.h"
+#include "tests/unit/body_ref.h"
 
 namespace ashlar {
 
@@ -37,8 +38,7 @@ inline bool answers(Connection& connection, std::size_t size) {
 }
 
 /// Runs `body` as a client of a server on this host that serves `program`, and near links.
-inline void with_local_server(Program& program,
-                              const std::function<void(Connection&, RpcServer&)>& body) {
+inline void with_local_server(Program& program, BodyRef<Connection&, RpcServer&> body) {
   RealLane lane;
   LocalLinkProgram near_links;
   lane.spawn([&] {

@@ -3,6 +3,7 @@
 
 #include "core/check.h"
 #include "tests/lib/places.h"
+#include "tests/unit/body_ref.h"
 
 namespace ashlar {
 
@@ -42,8 +43,7 @@ const XlatorModule& built_module(const std::string& type) {
   return **module;
 }
 
-void XlatorTest::with(const XlatorModule& module, const OptionMap& options,
-                      const std::function<void()>& body) {
+void XlatorTest::with(const XlatorModule& module, const OptionMap& options, BodyRef<> body) {
   static const XlatorModule fake = {xlator_abi_hash(), "test/fake", &XlatorFactory<FakeChild>::make,
                                     &XlatorFactory<FakeChild>::options};
   XlatorLoader loader("");

@@ -9,6 +9,7 @@
 
 #include "core/graph.h"
 #include "core/runtime/sim_lane.h"
+#include "tests/unit/body_ref.h"
 
 namespace ashlar {
 
@@ -53,8 +54,7 @@ const XlatorModule& built_module(const std::string& type);
 class XlatorTest : public testing::Test {
  public:
   /// Runs `body` on a fiber in a started graph whose top is `module`, and stops the graph after it.
-  void with(const XlatorModule& module, const OptionMap& options,
-            const std::function<void()>& body);
+  void with(const XlatorModule& module, const OptionMap& options, BodyRef<> body);
   template <class F>
   Result<typename F::Reply> send(Call& call, F op) {
     return graph->top().fop(call, op);

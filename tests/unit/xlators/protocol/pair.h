@@ -11,6 +11,7 @@
 
 #include "core/runtime/sim_lane.h"
 #include "rpc/transport/sim.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/protocol/client/client.h"
 #include "xlators/protocol/server/server.h"
@@ -23,7 +24,7 @@ class PairTest : public testing::TestWithParam<int> {
  public:
   static constexpr const char* brick_path = "/b1";
 
-  void with(std::function<void()> body) {
+  void with(BodyRef<> body) {
     log_sink::set_level(LogLevel::error);
     lane.spawn([&, body] {
       start_brick();

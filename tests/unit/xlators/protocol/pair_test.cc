@@ -7,6 +7,7 @@
 #include <map>
 
 #include "protocol/lock_keys.h"
+#include "tests/unit/body_ref.h"
 
 namespace ashlar {
 namespace {
@@ -127,7 +128,7 @@ struct OneFile {
 class OpenFileTest : public PairTest {
  public:
   /// Runs `body` with a file that the client has open.
-  void with_open_file(std::int32_t flags, std::function<void(OneFile& one, FdPtr& fd)> body) {
+  void with_open_file(std::int32_t flags, BodyRef<OneFile&, FdPtr&> body) {
     OneFile one;
     script = [&](FakeChild& child) { one.serve(child); };
     with([&] {

@@ -10,13 +10,14 @@
 
 #include "protocol/recovery/record.h"
 #include "protocol/recovery/requests.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 
 namespace ashlar {
 
 class BackedUpSetTest : public GroupTest {
  public:
-  void with(const SimGroup::Plan& plan, const std::function<void()>& body) {
+  void with(const SimGroup::Plan& plan, BodyRef<> body) {
     REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& simulated) {
       group = &simulated;
       mounted = simulated.start_client();

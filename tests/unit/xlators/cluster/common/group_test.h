@@ -2,6 +2,7 @@
 
 #include <iostream>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/sim_group.h"
 
 namespace ashlar {
@@ -10,8 +11,7 @@ namespace ashlar {
 class GroupTest : public testing::Test {
  public:
   /// False where bricks cannot be made.
-  bool simulate(std::uint64_t seed, SimGroup::Plan plan,
-                const std::function<void(SimGroup&)>& body) {
+  bool simulate(std::uint64_t seed, SimGroup::Plan plan, BodyRef<SimGroup&> body) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     log_sink::set_level(LogLevel::none);
     SimLane lane(seed);

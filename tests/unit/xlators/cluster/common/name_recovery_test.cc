@@ -1,5 +1,6 @@
 // Names after a power loss of all bricks: a rename has happened or not, and synced names stay.
 #include "protocol/recovery/requests.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/lost_journals.h"
 
 namespace ashlar {
@@ -66,7 +67,7 @@ void expect_client_recovers(SimGroup& group, LostJournals& disks, const Commits&
 class NameRecoveryTest : public GroupTest {
  public:
   void with_script(const std::vector<std::string>& layouts, const Script& script,
-                   const std::function<void(SimGroup&, LostJournals&)>& body) {
+                   BodyRef<SimGroup&, LostJournals&> body) {
     for (const std::string& layout : layouts) {
       SCOPED_TRACE(layout + ": " + script.unsynced);
       REQUIRE_BRICKS(simulate(1, plan_of(layout), [&](SimGroup& group) {

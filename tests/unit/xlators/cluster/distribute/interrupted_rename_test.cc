@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "protocol/check/messages.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/distribute/gated_volume.h"
 
 namespace ashlar::distribute {
@@ -112,7 +113,7 @@ class InterruptedRename : public GatedVolumeTest {
     EXPECT_TRUE(!commits || send_to_brick(2, Rename{.from = old_name, .to = name}));
   }
   /// How many requests of `work` follow the reply to another one, plus one.
-  int round_trips(const std::function<void()>& work) {
+  int round_trips(BodyRef<> work) {
     const auto answered = std::make_shared<int>(0);
     for (std::size_t brick = 0; brick < bricks.size(); ++brick)
       gate(brick).before = [answered](std::string_view) {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/lib/places.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/sim/sim_brick.h"
 #include "xlators/cluster/distribute/layout/layout.h"
 #include "xlators/cluster/distribute/layout/name_rules.h"
@@ -140,7 +141,7 @@ class VolumeTest : public testing::TestWithParam<int> {
   static constexpr const char* dht = "vol-dht";
 
   /// Runs `body` with this many bricks up; takes everything down after it.
-  void with(std::size_t bricks_wanted, const std::function<void()>& body, std::uint64_t seed = 1) {
+  void with(std::size_t bricks_wanted, BodyRef<> body, std::uint64_t seed = 1) {
     log_sink::set_level(LogLevel::error);
     lane = std::make_unique<SimLane>(seed);
     SimNetwork simulated(*lane);

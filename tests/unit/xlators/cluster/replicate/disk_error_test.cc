@@ -3,6 +3,7 @@
 
 #include "protocol/cluster/directory_sync.h"
 #include "protocol/heal.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
 #include "xlators/cluster/common/sync_ledger.h"
@@ -113,7 +114,7 @@ class FailingDisks {
 
 class DiskErrorTest : public GroupTest {
  public:
-  void with_disks(const SimGroup::Plan& plan, const std::function<void(FailingDisks&)>& body) {
+  void with_disks(const SimGroup::Plan& plan, BodyRef<FailingDisks&> body) {
     SCOPED_TRACE(fmt::format("{} bricks, arbiter: {}", plan.bricks, plan.has_arbiter));
     REQUIRE_BRICKS(simulate(1, plan, [&](SimGroup& group) {
       FailingDisks disks(group);
@@ -122,7 +123,7 @@ class DiskErrorTest : public GroupTest {
       disks.graph->stop();
     }));
   }
-  void with_each_form(const std::function<void(FailingDisks&)>& body) {
+  void with_each_form(BodyRef<FailingDisks&> body) {
     const OptionMap options = {{"read-subvolume-index", "0"}};
     with_disks({.bricks = 2, .options = options, .has_times = true}, body);
     with_disks({.options = options, .has_times = true}, body);

@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "protocol/keys.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/loss_scenarios.h"
 #include "tests/unit/xlators/cluster/common/lost_cache.h"
 #include "tests/unit/xlators/cluster/replicate/brick_pictures.h"
@@ -26,7 +27,7 @@ class IncompleteReplicaTest : public GroupTest {
       });
     return fd;
   }
-  void with(SimGroup::Plan plan, const std::function<void(GroupClient&)>& body) {
+  void with(SimGroup::Plan plan, BodyRef<GroupClient&> body) {
     SCOPED_TRACE(fmt::format("{} bricks, arbiter {}", plan.bricks, plan.has_arbiter));
     plan.has_times = has_times;
     if (plan.redundancy == 0)
@@ -43,7 +44,7 @@ class IncompleteReplicaTest : public GroupTest {
       std::exchange(graph, {})->stop();
     }));
   }
-  void without(std::size_t brick, const std::function<void()>& work) const {
+  void without(std::size_t brick, BodyRef<> work) const {
     group->stop(brick);
     settle();
     work();
@@ -52,7 +53,7 @@ class IncompleteReplicaTest : public GroupTest {
     settle();
   }
   /// Runs `work` in a client of its own, so that the first client knows nothing of it.
-  void in_other_client(const std::function<void(GroupClient&)>& work) const {
+  void in_other_client(BodyRef<GroupClient&> work) const {
     const auto other_graph = group->start_client();
     GroupClient other(*other_graph, 2);
     settle();
@@ -1544,7 +1545,7 @@ class OutdatedListingTest : public IncompleteReplicaTest {
   static constexpr int file_count = 20;
 
   /// The client lists the first brick, and has assessed all files.
-  void with_files(const std::function<void(GroupClient&, Readdirp)>& body) {
+  void with_files(BodyRef<GroupClient&, Readdirp> body) {
     with({.options = {{"read-subvolume-index", "0"}}}, [&](GroupClient& client) {
       std::vector<FdPtr> files;
       for (int i = 0; i < file_count; ++i) make_file(client, fmt::format("f{}", i), "x");

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <string>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/cluster/common/group_test.h"
 
 namespace ashlar {
@@ -21,7 +22,7 @@ class StreamTest : public GroupTest {
   }
   /// Runs `body` with a client that has the new file "f" open. False where bricks cannot be made.
   bool with_file(std::uint64_t seed, const SimGroup::Plan& plan,
-                 const std::function<void(SimGroup&, GroupClient&, const FdPtr&)>& body) {
+                 BodyRef<SimGroup&, GroupClient&, const FdPtr&> body) {
     return simulate(seed, plan, [&](SimGroup& group) {
       group.network.faults.splits = false;
       group.network.faults.window_bytes = 16 * mib;

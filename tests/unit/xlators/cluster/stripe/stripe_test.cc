@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "protocol/keys.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/sim/sim_brick.h"
 #include "tests/unit/xlators/cluster/common/interruption.h"
 #include "tests/unit/xlators/disk_faults.h"
@@ -20,7 +21,7 @@ class StripeTest : public testing::TestWithParam<bool> {
  public:
   static constexpr std::uint64_t chunk = 16 << 10;
 
-  void with_volume(const std::function<void()>& body, std::uint64_t seed = 1) {
+  void with_volume(BodyRef<> body, std::uint64_t seed = 1) {
     log_sink::set_level(LogLevel::error);
     lane = std::make_unique<SimLane>(seed);
     SimNetwork network(*lane);

@@ -5,6 +5,7 @@
 
 #include "protocol/caller_flags.h"
 #include "protocol/permissions.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 namespace ashlar {
@@ -27,8 +28,8 @@ std::string acl_of(std::initializer_list<Acl::Entry> entries) {
 /// The xlator over a child that knows one object, `file` or `dir`, with these attributes.
 class AccessControlTest : public XlatorTest {
  public:
-  void with_access_control(const OptionMap& options, std::function<void()> body) {
-    with(built_module("features/access-control"), options, [this, body = std::move(body)] {
+  void with_access_control(const OptionMap& options, BodyRef<> body) {
+    with(built_module("features/access-control"), options, [this, body] {
       file = inode(20);
       dir = inode(21, S_IFDIR);
       child->on<Lookup>([this](Call&, Lookup& op) -> Result<Lookup::Reply> {
@@ -48,7 +49,7 @@ class AccessControlTest : public XlatorTest {
       file = dir = {};
     });
   }
-  void with_access_control(std::function<void()> body) { with_access_control({}, std::move(body)); }
+  void with_access_control(BodyRef<> body) { with_access_control({}, body); }
 
   static Call user(std::uint32_t uid, std::uint32_t gid, std::vector<std::uint32_t> groups = {}) {
     return {.uid = uid, .gid = gid, .groups = std::move(groups), .pid = 100};

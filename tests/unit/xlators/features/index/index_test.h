@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -37,7 +38,7 @@ class IndexTest : public XlatorTest {
     std::filesystem::remove_all(base, ignored);
   }
 
-  void with_index(std::function<void()> body) {
+  void with_index(BodyRef<> body) {
     with(ashlar_xlator, options, [&] {
       child->on<Xattrop>([this](Call&, Xattrop& op) -> Result<Xattrop::Reply> {
         before_xattrop();

@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -70,7 +71,7 @@ class Locker {
 class LockedVolumeTest : public TappedVolumeTest {
  public:
   /// Runs `body` with the clients "a" and "b", after "a" has created the file.
-  void run_with_file(const std::string& layout, const std::function<void(App&, App&)>& body) {
+  void run_with_file(const std::string& layout, BodyRef<App&, App&> body) {
     volume.options["performance.quick-read"] = "off";
     volume.options["performance.read-ahead-size"] = "0";
     run(layout, [&] {
@@ -80,7 +81,7 @@ class LockedVolumeTest : public TappedVolumeTest {
       body(a, b);
     });
   }
-  std::int64_t trips_of(const std::function<void()>& work) { return time_of(work) / round_trip; }
+  std::int64_t trips_of(BodyRef<> work) { return time_of(work) / round_trip; }
   static void together(const std::function<void()>& one, const std::function<void()>& other) {
     Nursery nursery;
     nursery.spawn([&] { one(); });

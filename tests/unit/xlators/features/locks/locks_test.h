@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 extern "C" const ashlar::XlatorModule ashlar_xlator;
@@ -16,15 +17,15 @@ using std::chrono::seconds;
 /// again …
 class LocksTest : public XlatorTest {
  public:
-  void with_locks(std::function<void()> body) { with_locks({}, std::move(body)); }
-  void with_locks(const OptionMap& options, std::function<void()> body) {
+  void with_locks(BodyRef<> body) { with_locks({}, body); }
+  void with_locks(const OptionMap& options, BodyRef<> body) {
     if (!before_start)
       before_start = [this] {
         child->on<Getxattr>([](Call&, Getxattr&) -> Result<Getxattr::Reply> {
           return fail(Errno::nodata);  // no locks from a former life of the brick
         });
       };
-    with(ashlar_xlator, options, [this, body = std::move(body)] {
+    with(ashlar_xlator, options, [this, body] {
       alice = ClientPtr(new Client("alice"));
       bob = ClientPtr(new Client("bob"));
       carol = ClientPtr(new Client("carol"));

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "protocol/cluster/clones.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/sim/sim_brick.h"
 
 namespace ashlar::shard {
@@ -53,7 +54,7 @@ class ShardTest : public testing::Test {
  public:
   static constexpr std::uint64_t block = 65536;
 
-  void with_volume(const std::function<void()>& body, std::uint64_t seed = 1) {
+  void with_volume(BodyRef<> body, std::uint64_t seed = 1) {
     log_sink::set_level(LogLevel::error);
     lane = std::make_unique<SimLane>(seed);
     SimNetwork network(*lane);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/features/upcall/xattr_interest.h"
 
@@ -23,7 +24,7 @@ Iatt file(std::uint8_t number, std::uint32_t mode = S_IFREG | 0644) {
 /// Two clients, A and B, of a brick whose child says yes to all.
 class UpcallTest : public XlatorTest {
  public:
-  void with_upcall(std::function<void()> body, OptionMap options = {}) {
+  void with_upcall(BodyRef<> body, OptionMap options = {}) {
     options.emplace("cache-invalidation", "on");
     with(built_module("features/upcall"), options, [&] {
       child->on<Stat>([](Call&, Stat& op) -> Result<Stat::Reply> {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "core/check.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/mount/fuse/kernel_side.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/mount/fuse/fuse_bridge.h"
@@ -18,7 +19,7 @@ class FuseTest : public testing::Test {
   };
 
   /// Runs `body` on a fiber while the bridge serves; the handshake is done.
-  void with(const MountOptions& options, std::function<void()> body) {
+  void with(const MountOptions& options, BodyRef<> body) {
     lane.spawn([&] {
       first = make_graph(0);
       child = first.child;

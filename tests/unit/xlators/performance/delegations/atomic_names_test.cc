@@ -7,6 +7,7 @@
 #include "protocol/brick/client_link.h"
 #include "protocol/names/name_votes.h"
 #include "protocol/snapshot.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/performance/delegations/tapped_volume.h"
 
 namespace ashlar::delegation_test {
@@ -15,7 +16,7 @@ namespace {
 class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterface<const char*> {
  public:
   /// Runs `body` with the clients "a" and "b", and the files d/new and d/old.
-  void run_with_files(const std::function<void(App&, App&)>& body) {
+  void run_with_files(BodyRef<App&, App&> body) {
     adapt_client = [this, add_taps = adapt_client](GraphSpec& spec) {
       for (XlatorSpec& one : spec)
         if (one.type == "cluster/replicate" || one.type == "cluster/disperse")
@@ -57,7 +58,7 @@ class AtomicNamesTest : public TappedVolumeTest, public testing::WithParamInterf
     EXPECT_EQ(total("pending"), last());
   }
   /// Client "a" answers no ping while `work` runs.
-  void with_silent_owner(const std::function<void()>& work) {
+  void with_silent_owner(BodyRef<> work) {
     for (const Brick& brick : volume.bricks) network.limit_rate(brick.host + "@a", 0);
     work();
     for (const Brick& brick : volume.bricks) network.limit_rate(brick.host + "@a", std::nullopt);

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/unit/body_ref.h"
 #include "volume_test.h"
 
 namespace ashlar::delegation_test {
@@ -84,7 +85,7 @@ class TappedVolumeTest : public VolumeTest {
     return *static_cast<Tap*>(app.graph().find("v-client-" + std::to_string(brick)));
   }
   /// Includes the unlocks that follow the work, but not those of earlier work.
-  Requests requests_of(const App& app, const std::function<void()>& work) {
+  Requests requests_of(const App& app, BodyRef<> work) {
     this_fiber::sleep_for(3s);
     for (std::size_t i = 0; i < volume.bricks.size(); ++i) tap(app, i).requests = {};
     work();

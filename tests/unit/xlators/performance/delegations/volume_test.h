@@ -16,6 +16,7 @@
 #include "client/implicit_xlators.h"
 #include "rpc/transport/sim.h"
 #include "tests/lib/places.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/sim/sim_graph.h"
 #include "tests/unit/xlators/temporary_brick.h"
 #include "volfiles/generate.h"
@@ -182,7 +183,7 @@ class VolumeTest : public testing::Test {
   }
 
   /// layout  "replica3", "4+2", a number of bricks, or a number of replica sets followed by "x3"
-  void run(const std::string& layout, const std::function<void()>& body) {
+  void run(const std::string& layout, BodyRef<> body) {
     const bool is_replicated = layout.ends_with("x3") || layout == "replica3";
     const std::size_t count = layout == "4+2"        ? 6
                               : layout == "replica3" ? 3
@@ -252,7 +253,7 @@ class VolumeTest : public testing::Test {
     }
   }
 
-  Nanos time_of(const std::function<void()>& work) {
+  Nanos time_of(BodyRef<> work) {
     const Nanos began = lane.now();
     work();
     return lane.now() - began;
@@ -266,7 +267,7 @@ class VolumeTest : public testing::Test {
     return static_cast<double>(time.count()) / static_cast<double>(round_trip.count() * entries);
   }
   /// Waits for earlier background work first.
-  std::size_t fops_of(const std::function<void()>& work) {
+  std::size_t fops_of(BodyRef<> work) {
     const auto total = [&] {
       this_fiber::sleep_for(3s);
       std::size_t sum = 0;

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 
 #include "protocol/keys.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 #include "xlators/performance/quick-read/contents.h"
 #include "xlators/performance/quick-read/name_hints.h"
@@ -15,7 +16,7 @@ using FopNames = std::vector<std::string>;
 /// A brick with one file, "f", whose inode is number 9.
 class QuickReadTest : public XlatorTest {
  public:
-  void with_file(const OptionMap& options, std::function<void()> body) {
+  void with_file(const OptionMap& options, BodyRef<> body) {
     with(built_module("performance/quick-read"), options, [&] {
       this_fiber::sleep_for(seconds(1000));  // the file is old
       modified = lane.wall_time();

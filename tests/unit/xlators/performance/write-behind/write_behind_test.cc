@@ -4,6 +4,7 @@
 #include <random>
 
 #include "protocol/inode_keys.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/xlator_test.h"
 
 namespace ashlar {
@@ -14,7 +15,7 @@ using namespace std::chrono_literals;
 /// One file on a brick that takes its time.
 class WriteBehindTest : public XlatorTest {
  public:
-  void with_file(std::function<void()> body, OptionMap options = {}) {
+  void with_file(BodyRef<> body, OptionMap options = {}) {
     with(built_module("performance/write-behind"), options, [&] {
       script_data();
       child->on<Flush>([this](Call&, Flush&) -> Result<Flush::Reply> {
@@ -34,9 +35,7 @@ class WriteBehindTest : public XlatorTest {
     });
   }
 
-  void with_flush_behind(std::function<void()> body) {
-    with_file(std::move(body), {{"flush-behind", "on"}});
-  }
+  void with_flush_behind(BodyRef<> body) { with_file(body, {{"flush-behind", "on"}}); }
 
   void script_data() {
     child->on<Write>([this](Call& call, Write& op) -> Result<Write::Reply> {

@@ -11,6 +11,7 @@
 #include "protocol/bitrot.h"
 #include "protocol/block_checksums.h"
 #include "protocol/recovery/requests.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace ashlar::posix {
@@ -72,7 +73,7 @@ class ChecksumsTest : public PosixTest {
     ASSERT_TRUE(graph->top().reconfigure(options));
   }
   /// As serve(), but the brick seems to have been killed.
-  void serve_and_crash(const std::function<void()>& body) {
+  void serve_and_crash(BodyRef<> body) {
     const std::string epochs = path(".glusterfs/unlink/checksum-epochs");
     serve([&] {
       body();

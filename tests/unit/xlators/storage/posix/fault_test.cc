@@ -13,6 +13,7 @@
 #include "protocol/cluster/lost_writes.h"
 #include "protocol/local/file_revocation.h"
 #include "protocol/local_file.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/storage/posix/posix_test.h"
 
 namespace {
@@ -408,7 +409,7 @@ class ChecksumFaultTest : public PosixFaultTest {
     await_scrubber();
   }
   /// As serve(), but leaves the brick's records as a kill at the end of `body` would.
-  void serve_until_killed(const std::function<void()>& body) {
+  void serve_until_killed(BodyRef<> body) {
     const std::array records{path(".glusterfs/unlink/checksum-epochs"),
                              path(".glusterfs/checksums/scrub")};
     std::array<std::stringstream, 2> saved;

@@ -18,6 +18,7 @@
 
 #include "core/graph.h"
 #include "core/runtime/real_lane.h"
+#include "tests/unit/body_ref.h"
 #include "tests/unit/xlators/temporary_brick.h"
 #include "xlators/storage/posix/backend/backend.h"
 
@@ -54,7 +55,7 @@ class PosixTest : public testing::Test {
   void TearDown() override { TemporaryBrick::remove(brick); }
 
   /// Runs `body` on a fiber with the brick started; stops the brick after it.
-  void serve(const std::function<void()>& body) {
+  void serve(BodyRef<> body) {
     RealLane lane;
     lane.spawn([&] {
       if (Result<Void> up = start(lane); up) {
