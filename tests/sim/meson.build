@@ -26,7 +26,8 @@ cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'd
   override_options: simulated, link_with: [sim_cluster_lib, disperse_codec_lib],
   dependencies: [sim_volume_dep, front_dep, check_dep, journal_reader_dep, quota_protocol_dep, places_dep, gtest_dep,
     allocator_dep])
-test('cluster-sim-drawn', cluster_sim, timeout: 300,
+test('cluster-sim-drawn', cluster_sim, timeout: 300, args: ['--seeds', '3-5', '--expect', 'a fault occurs'])
+test('cluster-sim-marks', cluster_sim, suite: 'long', timeout: 900,
   args: ['--seeds', '1-12', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
     '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
@@ -35,7 +36,7 @@ test('cluster-sim-outages', cluster_sim, timeout: 300,
     '--expect', 'everything is read while a server is away', '--expect', 'a client dies together with bricks',
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
     '--expect', 'a checkpoint falls between two small appends', '--expect', 'servers reboot cleanly after their bricks were killed'])
-test('cluster-sim-links', cluster_sim, timeout: 300,
+test('cluster-sim-links', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', '2x3+outages,links,names', '--seeds', '14-17', '--expect', 'names are looked up before their directory is listed',
     '--expect', 'distribute: an unlink is synced before its linkto file is removed'])
 test('cluster-sim-appends', cluster_sim, timeout: 300,
@@ -48,11 +49,11 @@ test('cluster-sim-addresses', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3,addresses', '--seeds', '1-2', '--expect', 'a brick refuses a connection that is meant for another'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
-test('cluster-sim-batteries', cluster_sim, timeout: 300,
+test('cluster-sim-batteries', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'replica3+outages,batteries,emptied', '--seeds', '1-6',
     '--expect', 'replicate: a replica yields to one whose brick has outlived its own',
     '--expect', 'recovery: a brick that nothing has prepared or served starts as reverted'])
-test('cluster-sim-writers', cluster_sim, timeout: 300,
+test('cluster-sim-writers', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'disperse3+durability,writers,caches,idle', '--seeds', '1-3',
     '--expect', 'a writer learns of a power loss from a write or a close', '--expect', 'server: an idle brick takes a checkpoint',
     '--expect', 'client: the checkpoints of other bricks hide a loss', '--expect', 'front: all changes of a client are on the disks',
@@ -83,5 +84,5 @@ subdir('pool')
 subdir('capture')
 subdir('georep')
 subdir('s3')
-test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-2'], timeout: 300)
-test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '3-100'], suite: 'long', timeout: 900)
+test('cluster-sim-replay', find_program('replay.py'), args: [cluster_sim, '1-1', '--volume', 'replica3'], timeout: 300)
+test('cluster-sim-long-replay', find_program('replay.py'), args: [cluster_sim, '1-100'], suite: 'long', timeout: 3600)

@@ -2,7 +2,7 @@
 """A seed must give the same history in every process: runs seeds twice in one, and in others with
 another pid, another environment and bricks in another place, and compares the hashes.
 
-    tests/sim/replay.py CLUSTER_SIM FIRST-LAST
+    tests/sim/replay.py CLUSTER_SIM FIRST-LAST [OPTION...]
 """
 
 import os
@@ -12,12 +12,13 @@ from campaign import brick_directory, histories
 
 
 def hashes(program, seeds, times=1, **environment):
-    command = [program, "--seeds", seeds, "--times", str(times)]
+    command = [*program, "--seeds", seeds, "--times", str(times)]
     return [f"{one['volume']} {one['seed']} {one.get('hash')}" for one in histories(command, dict(os.environ, **environment))]
 
 
 def main():
-    program, seeds = sys.argv[1:]
+    simulator, seeds, *options = sys.argv[1:]
+    program = [simulator, *options]
     twice = hashes(program, seeds, times=2)
     first, second = twice[0::2], twice[1::2]
     with brick_directory() as elsewhere:
