@@ -25,7 +25,7 @@ bool open_log(const Options& options) {
   return true;
 }
 
-std::unique_ptr<ashlar::cli::Server> connect(const Options& options) {
+std::unique_ptr<ashlar::cli::Server> connect_to_server(const Options& options) {
   using ashlar::cli::Connection;
   return std::make_unique<Connection>(
       options.socket_path, options.remote_host,
@@ -42,5 +42,5 @@ int main(int argc, char** argv) {
   return run(arguments, {.console = console,
                          .is_terminal = console.is_terminal(),
                          .open_log = open_log,
-                         .connect = connect});
+                         .connect = connect_to_server});
 }

@@ -669,13 +669,13 @@ Result<Ipc::Reply> Index::fop(Call& call, Ipc& op) {
   if (const auto since = recovery_.unverified_since())
     reply.xdata.set_int(recovery_keys::unverified_since, *since);
   if (counts_[pending_index] == 0) return reply;
-  const std::uint64_t listing_bytes =
+  const std::uint64_t bytes_max =
       entry_bytes *
       std::clamp(op.xdata.get_int(lag::pending).value_or(0), lag::pending_min, lag::pending_max);
   const Gfid token = tokens_[pending_index];
   const auto read = [&]() -> Result<IndexListing> {
     TRY(const auto directory, store_.open(IndexKind::pending, {}));
-    return store_.list(IndexKind::pending, {}, *directory, 0, listing_bytes, token);
+    return store_.list(IndexKind::pending, {}, *directory, 0, bytes_max, token);
   };
   TRY(const IndexListing listing, offload(read, Priority::high));
   std::string gfids;
