@@ -123,24 +123,56 @@ def files_get_the_time_of_the_servers(box, kind):
                 assert before < (right / name).stat().st_mtime < time.time() + 1, (name, error_s)
 
 
-@for_kinds("single", "replica3", "disperse", "2x3")
-def a_program_that_has_lost_its_lock_file_changes_nothing(box, kind):
+def test_the_recycle_bin_counts_by_the_time_of_the_servers(box):
+    volume = kinds.create(box.node(), "single", [("features.recycle-days", "7")])
+    clock = NodeClock(box.node())
+    mount = clock.mount(volume)
+    (mount / "file").write_text("content")
+    with clock.wrong_by(-30 * 86400):
+        (mount / "file").unlink()
+    volume.stop()
+    volume.start()  # the daemon looks for expired entries now
+    time.sleep(15)
+    assert [path for path in volume.brick.glob(".recycle-bin/**/*") if path.is_file()]
+
+
+def holder_and_successor(box, kind):
     volume = kinds.create(box.node(), kind, [("network.ping-timeout", "5")])
     only_ashlar(volume, "lets the former holder write")
-    host = box.node(glusterd=False)
-    old, new = host.mount(volume.node, volume.name), volume.node.mount(volume.node, volume.name)
-    lock, journal = (os.open(old / name, os.O_RDWR | os.O_CREAT) for name in ("LOCK", "journal"))
-    fcntl.flock(lock, fcntl.LOCK_EX)
-    os.pwrite(journal, b"old", 0)
-    os.fsync(journal)
-    host.run(["ip", "route", "add", "blackhole", volume.node.address])
-    volume.node.run(["ss", "-K", "dst", host.address])
+    return volume, box.node(glusterd=False).mount(volume.node, volume.name), volume.node.mount(volume.node, volume.name)
+
+
+def take_the_lock_over(volume, old, new):
+    """Cuts the mount `old` off until `new` has had the lock and has written the file "journal"."""
+    old.node.run(["ip", "route", "add", "blackhole", volume.node.address])
+    volume.node.run(["ss", "-K", "dst", old.node.address])
     with open(new / "LOCK") as successor:
         fcntl.flock(successor, fcntl.LOCK_EX)
         (new / "journal").write_bytes(b"new")
     wait_for("the end of the connections", lambda: old.log().count("disconnected from") >= len(volume.bricks))
-    host.run(["ip", "route", "del", "blackhole", volume.node.address])
+    old.node.run(["ip", "route", "del", "blackhole", volume.node.address])
     volume.wait_for_bricks(old, len(volume.bricks))
+
+
+def test_a_script_that_has_lost_the_lock_of_a_descriptor_changes_nothing(box):
+    volume, old, new = holder_and_successor(box, "replica3")
+    script = "( flock 9; echo old >journal; echo locked; read line; echo bad >journal ) 9>LOCK"
+    with subprocess.Popen(["sh", "-c", script], cwd=old.path, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+        assert holder.stdout.readline() == b"locked\n"
+        take_the_lock_over(volume, old, new)
+        time.sleep(3)
+        holder.communicate(b"\n", timeout=60)
+    assert holder.returncode != 0 and (new / "journal").read_bytes() == b"new"
+
+
+@for_kinds("single", "replica3", "disperse", "2x3")
+def a_program_that_has_lost_its_lock_file_changes_nothing(box, kind):
+    volume, old, new = holder_and_successor(box, kind)
+    lock, journal = (os.open(old / name, os.O_RDWR | os.O_CREAT) for name in ("LOCK", "journal"))
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    os.pwrite(journal, b"old", 0)
+    os.fsync(journal)
+    take_the_lock_over(volume, old, new)
 
     def write():
         os.pwrite(journal, b"bad", 0)

@@ -12,6 +12,7 @@
 
 #include "protocol/brick/salvage_requests.h"
 #include "protocol/caller_flags.h"
+#include "protocol/fops/server_clock.h"
 
 namespace ashlar::recycle {
 namespace {
@@ -38,7 +39,8 @@ std::size_t add_hidden_part(const FullRecord& record, Dict& xattrs) {
 }  // namespace
 
 Call Bin::own_call() const {
-  return caller_flags::for_housekeeping({.pid = pid_, .time = owner_.lane().wall_time()});
+  return caller_flags::for_housekeeping(
+      {.pid = pid_, .time = server_time(owner_.inodes(), owner_.lane())});
 }
 
 /// The volume's create masks and forced modes also apply to the bin's objects.
@@ -95,7 +97,7 @@ Result<InodePtr> Bin::user_directory(const Call& user) {
 }
 
 Result<InodePtr> Bin::current_directory(const Call& caller) {
-  const std::int64_t hour = owner_.lane().wall_time().sec / seconds_per_hour;
+  const std::int64_t hour = server_time(owner_.inodes(), owner_.lane()).sec / seconds_per_hour;
   const auto cached = [&] {
     const auto found = current_.find(caller.uid);
     return found != current_.end() && found->second.hour == hour ? found->second.directory

@@ -31,6 +31,7 @@
 #include "original_mtime.h"
 #include "paths.h"
 #include "protocol/delegation.h"
+#include "protocol/fops/server_clock.h"
 #include "protocol/names/replace_condition.h"
 #include "subvolumes.h"
 
@@ -171,7 +172,7 @@ bool Recycle::is_excluded(const std::string& name) const {
 }
 
 Entry Recycle::new_entry(const Call& call, Entry::Kind kind, const Loc& loc) {
-  const FileTime now = lane().wall_time();
+  const FileTime now = server_time(inodes(), lane());
   const std::uint64_t now_ns = static_cast<std::uint64_t>(now.sec) * 1'000'000'000 + now.nsec;
   // Rounding up keeps the time from preceding a whole second that --since may name.
   const std::uint64_t step = (std::max(last_time_ns_, now_ns) | Entry::deleter_mask) + 1;

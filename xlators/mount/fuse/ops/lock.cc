@@ -4,6 +4,7 @@
 
 #include "protocol/cluster/lock_delegation.h"
 #include "xlators/mount/front/posix_forms.h"
+#include "xlators/mount/fuse/identity/ancestry.h"
 #include "xlators/mount/fuse/request.h"
 
 namespace ashlar::fuse {
@@ -267,6 +268,15 @@ Result<Void> setlk(Request& request, fuse_ino_t id, fuse_file_info* info, struct
   return set_lock(request, id, *info, lock, sleep != 0);
 }
 
+/// Such a lock belongs to the open file. A script leaves the call to flock(1), which ends at once,
+/// so the holder is the process that has opened the file, if the caller descends from it. Suspends.
+std::int32_t holder_of_flock(std::int32_t opener, std::int32_t caller) {
+  if (opener <= 0 || opener == caller) return caller;
+  return offload([&] {
+    return descends_from(caller, {&opener, 1}) ? ProcessIds::of_thread(opener).process : caller;
+  });
+}
+
 Result<Void> flock(Request& request, fuse_ino_t id, fuse_file_info* info, int operation_bits) {
   struct flock whole{};
   switch (operation_bits & ~LOCK_NB) {
@@ -283,6 +293,9 @@ Result<Void> flock(Request& request, fuse_ino_t id, fuse_file_info* info, int op
       return fail(Errno::inval);
   }
   TRY(const Flock lock, to_protocol(whole, request));
+  if (const Handle* handle = request.bridge().find_handle(info->fh);
+      handle && handle->fd && whole.l_type != F_UNLCK)
+    request.call().pid = holder_of_flock(handle->fd->pid(), request.call().pid);
   return set_lock(request, id, *info, lock, (operation_bits & LOCK_NB) == 0);
 }
 
