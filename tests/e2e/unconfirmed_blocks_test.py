@@ -7,6 +7,7 @@ import random
 from lib import kinds
 from lib.bitrot import BLOCK, bitrot, enable, flip, scrub, total
 from lib.case import expect_errno, only_ashlar, quick
+from lib.clones import clone
 from lib.kinds import for_kinds
 from lib.shell import wait_for
 
@@ -37,6 +38,15 @@ def damage(brick):
     return intact
 
 
+def kill_during_changes(volume):
+    """Kills the first brick, and removes from each file's stamp the flag which says that no change was in progress."""
+    volume.kill_brick()
+    for path in map(volume.brick.joinpath, SIZES):
+        record = bytearray(os.getxattr(path, "trusted.glusterfs.sums.stime"))
+        record[8] &= ~1
+        os.setxattr(path, "trusted.glusterfs.sums.stime", record)
+
+
 def mount_reading(volume, index):
     return volume.node.mount(volume.node, volume.name, f"xlator-option=*-replicate-*.read-subvolume-index={index}")
 
@@ -59,7 +69,7 @@ def test_a_new_volume_repairs_damage_that_precedes_a_kill(box):
 def a_killed_brick_does_not_accept_damage(box, kind):
     volume = create(box, kind)
     files = fill(volume)
-    volume.kill_brick()
+    kill_during_changes(volume)
     intact = damage(volume.brick)
     volume.restart_brick()
     assert_reads(mount_reading(volume, 0), files)
@@ -69,7 +79,7 @@ def a_killed_brick_does_not_accept_damage(box, kind):
 def test_a_block_in_doubt_waits_for_the_replica_that_could_decide(box):
     volume = create(box, "arbiter")
     files = fill(volume)
-    volume.kill_brick()
+    kill_during_changes(volume)
     intact = damage(volume.brick)
     volume.set("cluster.self-heal-daemon", "off")
     volume.restart_brick()
@@ -93,9 +103,69 @@ def a_stale_replica_supplies_the_blocks_that_have_not_changed(box, kind):
     with open(mount / "large", "r+b") as file:
         file.write(b"new")
     flip(volume.brick / "large", 200 * BLOCK)
+    volume.kill_brick()  # the checksums must outlast this
     volume.restart_brick()
     wait_for_repair({brick / "large": files["large"] for brick in volume.bricks[:2]})
     assert_reads(mount_reading(volume, 1), files)
+
+
+def test_a_killed_brick_serves_no_damage_while_no_fragment_is_to_spare(box):
+    volume = create(box, "disperse", [("cluster.disperse-self-heal-daemon", "disable")])
+    files = fill(volume)
+    volume.kill_brick()
+    intact = damage(volume.brick)
+    volume.restart_brick()
+    volume.kill_brick(index=1)
+    mount = mount_reading(volume, 0)
+    for name in files:
+        expect_errno(errno.EIO, (mount / name).read_bytes)
+    volume.node.gluster("volume", "heal", volume.name, "enable")
+    volume.restart_brick()
+    wait_for_repair(intact)
+    assert_reads(mount_reading(volume, 0), files)
+
+
+def test_a_killed_brick_does_not_spread_a_surplus(box):
+    volume = create(box, "replica3")
+    files = fill(volume)
+    volume.kill_brick()
+    for name in files:
+        with open(volume.brick / name, "ab") as file:
+            file.write(b"x" * 5000)
+    volume.restart_brick()
+    assert_reads(mount_reading(volume, 0), files)
+    wait_for_repair({brick / name: data for brick in volume.bricks for name, data in files.items()})
+
+
+def use_before_the_comparison(volume, action):
+    """The file "large" has damage from before its checksums. On a large brick, the comparison takes hours."""
+    volume.node.gluster("volume", "heal", volume.name, "disable")
+    bitrot(volume, "disable")
+    data = fill(volume)["large"]
+    flip(volume.brick / "large", 20 * BLOCK)
+    enable(volume)
+    action(mount_reading(volume, 0), data)
+    volume.node.gluster("volume", "heal", volume.name, "enable")
+    return data
+
+
+def test_a_small_write_does_not_encode_old_damage_again(box):
+    def rewrite_one_byte(mount, data):
+        last = 4 * (20 * BLOCK + 512) - 1  # of the damaged stripe
+        with open(mount / "large", "r+b", buffering=0) as file:
+            os.pwrite(file.fileno(), data[last:last + 1], last)
+
+    volume = create(box, "disperse6")
+    data = use_before_the_comparison(volume, rewrite_one_byte)
+    wait_for("the right data", lambda: (mount_reading(volume, 0) / "large").read_bytes() == data, timeout_s=60, poll_s=2)
+
+
+def test_a_tie_is_an_error_in_a_clone_too(box):
+    volume = create(box, "replica2")
+    data = use_before_the_comparison(volume, lambda mount, _: clone(mount, mount / "large", mount / "copy"))
+    wait_for("the comparison", lambda: total(volume, "errorCount") == 4, timeout_s=60, poll_s=0.5)
+    expect_errno(errno.EIO, (mount_reading(volume, 0) / "copy").read_bytes)
+    assert (volume.bricks[1] / "copy").read_bytes() == data
 
 
 @for_kinds("replica3", "disperse6")

@@ -87,8 +87,9 @@ std::optional<Comparison> find_right_by_block(const Group& group, const Answers<
 
 Result<Comparison> compare_fragments(Group& group, Call& call, const FdPtr& fd, ChildSet children,
                                      std::uint64_t offset, std::uint64_t bytes) {
-  const Answers<Read> answers = group.wind_all(
-      children, call, Read{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(bytes)});
+  Read op{.fd = fd, .offset = offset, .size = static_cast<std::uint32_t>(bytes)};
+  op.xdata.set_text(bitrot::unconfirmed_key, "");  // computed checksums prove nothing
+  const Answers<Read> answers = group.wind_all(children, call, op);
   if (failed(answers) != failed_with(answers, Errno::io))
     return std::unexpected(group.relevant_error(answers));
   std::vector<std::string> data(group.size());

@@ -91,8 +91,8 @@ Result<StripeIo::ReadResult> StripeIo::read(Call& call, HeldLock& held, const Fd
                                             HedgedReads* hedges) {
   const std::uint64_t bytes = group_.in_fragment(end - begin);
   const Gfid& gfid = held.inode()->gfid();
-  const Read op{
-      .fd = fd, .offset = group_.in_fragment(begin), .size = static_cast<std::uint32_t>(bytes)};
+  Read op{.fd = fd, .offset = group_.in_fragment(begin), .size = static_cast<std::uint32_t>(bytes)};
+  if (!hedges) op.xdata.set_text(bitrot::unconfirmed_key, "");
   std::vector<Payload> fragments(group_.size());
   ChildSet tried, good;
   bool is_confirmed = true;

@@ -23,6 +23,8 @@ class StripeIo {
     bool is_disputed = false;  ///< Another fragment has another owner or mode.
   };
   /// Reads bytes [begin, end). Both are stripe-aligned, and `end` is not beyond the last stripe.
+  /// Only an application's read has `hedges`. Any other is encoded again, and therefore compares
+  /// all fragments of a file whose checksums are not confirmed yet.
   /// cost  1 round trip; 1 more when a brick fails. Suspends.
   /// errors  io, notconn: too few fragments can be read · the bricks'
   Result<ReadResult> read(Call& call, HeldLock& held, const FdPtr& fd, std::uint64_t begin,

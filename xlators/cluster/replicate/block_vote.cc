@@ -97,6 +97,8 @@ Result<BlockVote> vote_on_blocks(Group& group, Call& call, const FdPtr& fd,
   const bool can_wait = !(absent - accused(witnesses, ChangeType::data)).empty() &&
                         !has_unverified(seen) && !has_dirty(witnesses, ChangeType::data);
   BlockVote vote{.first = blocks.first, .blocks = {}, .voters = good & readable};
+  for (const std::size_t child : vote.voters)
+    vote.has_unchecked_past |= unconfirmed[child].differs(bitrot::whole_file_block.first);
   for (std::size_t at = 0; at < data[chosen].size(); at += block_bytes) {
     Ballots ballots;
     for (const std::size_t child : readable) {

@@ -22,6 +22,8 @@ struct BlockVote {
   std::uint64_t first = 0;  ///< The number of the first block.
   std::vector<Block> blocks;
   ChildSet voters;  ///< The good replicas that could be read.
+  /// A replica may have had damage before it got its checksums. Only heal is told that.
+  bool has_unchecked_past = false;
 
   ChildSet differing() const;
   ChildSet outvoted() const;

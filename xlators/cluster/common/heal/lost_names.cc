@@ -68,7 +68,8 @@ Result<Void> HealDaemon::compare_tree(std::size_t child) {
 Result<Void> HealDaemon::restore_names(const InodePtr& directory) {
   Call call = daemon_call();
   // The changes that a brick has missed are no damage.
-  TRY_VOID(work_.heal_object(call, directory));
+  TRY(const Healed missed, work_.heal_object(call, directory));
+  if (missed > Healed::healed) return Void{};  // the heal index still has the directory
   TRY(const std::vector<DifferingEntry> entries,
       differing_entries(group_, call, directory, group_.all(), listing_keys::Digest::names));
   const auto restore = [&](const DifferingEntry& entry) -> Result<Void> {

@@ -52,7 +52,8 @@ Result<Void> Healer::confirm_locked(Call& call, const FdPtr& fd, ChildSet presen
     if (!block.is_confirmed && !has_all_voted)
       return group_.raise(Errno::again, "a replica that could decide is unavailable");
     // No interrupted write explains such a difference, so either side may be the corrupt one.
-    const bool is_tie = is_whole_file && !block.is_confirmed && !block.outvoted.empty();
+    const bool is_tie = (is_whole_file || vote->has_unchecked_past) && !block.is_confirmed &&
+                        !block.outvoted.empty();
     if (is_tie) block.outvoted = {};
     block.differing = block.outvoted;  // nothing shows which of two verified blocks is right
     sums.push_back(is_tie ? bitrot::bad_sum

@@ -65,6 +65,14 @@ Errno Checksums::check_length(const Gfid& gfid, const Node& node, struct stat& s
   return restored;
 }
 
+void Checksums::store_idle_stamps() {
+  std::unique_lock lock(mutex_);
+  Files changed;
+  std::ranges::copy_if(files_, std::back_inserter(changed), &FileChecksums::awaits_idle_stamp);
+  lock.unlock();
+  for (const std::shared_ptr<FileChecksums>& file : changed) file->store_idle_stamp();
+}
+
 void Checksums::report_nameless(const Gfid& gfid) {
   if (!damage_.add(gfid, bitrot::name_block, BlockFault::corrupt)) return;
   on_corrupt(gfid);

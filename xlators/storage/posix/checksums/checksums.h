@@ -44,6 +44,9 @@ class Checksums {
   /// cost  1 syscall; none for a file that is in use, and while checksums are off
   /// errors  io: the length is wrong and cannot be restored · the file system's
   Errno check_length(const Gfid& gfid, const Node& node, struct stat& st);
+  /// Marks the files whose changes have ended, so that a kill casts no doubt on their checksums.
+  /// Call this some time after `has_changed` was set. cost  4 syscalls for each such file
+  void store_idle_stamps();
   /// Lists the file as damaged, because only its handle is left.
   void report_nameless(const Gfid& gfid);
   /// Takes the file off the damage list, as repaired, if it was nameless and has a name again.
@@ -76,6 +79,7 @@ class Checksums {
   /// The index of recent changes has a durable entry for each file that is overwritten. It is
   /// cleared before the index is given up.
   std::atomic<bool> has_index = false;
+  std::atomic<bool> has_changed = false;
   /// The files that have lost their checksums to an error, or could not get any.
   std::atomic<std::uint64_t> unprotected_files = 0;
   /// Called, on any thread, when a file gets its first bad block. Set it before the first fop.

@@ -16,9 +16,9 @@ namespace {
 
 constexpr std::size_t invalid_ranges_max = 16;
 /// A release discards a record of a later version, and so all checksums, before it changes a file.
-/// Version 1 does not maintain the lengths of files, version 2 knows no computed stamps, and
+/// Version 1 does not maintain the lengths of files, version 2 knows no idle stamps, and
 /// version 3 knows only the long form of a file's record.
-constexpr int epoch_record_version = 4, epoch_record_version_with_computed = 3,
+constexpr int epoch_record_version = 4, epoch_record_version_with_idle = 3,
               epoch_record_version_without_lengths = 1;
 
 }  // namespace
@@ -35,12 +35,12 @@ Epochs::Change::Change(Epochs& epochs) : counter_(&epochs.unchecked_changes_) {
   keeps_checksums_ = true;
 }
 
-void Epochs::Record::invalidate_recent(Computed computed) {
-  if (computed == Computed::invalid) decide_unsynced(Computed::invalid);
-  invalid.push_back({.first = epoch + 1 - unsynced_epochs, .last = epoch, .computed = computed});
+void Epochs::Record::invalidate_recent(Idle idle) {
+  if (idle == Idle::invalid) decide_unsynced(Idle::invalid);
+  invalid.push_back({.first = epoch + 1 - unsynced_epochs, .last = epoch, .idle = idle});
   if (invalid.size() > invalid_ranges_max) {
     invalid[1].first = invalid[0].first;
-    invalid[1].computed = std::min(invalid[0].computed, invalid[1].computed);
+    invalid[1].idle = std::min(invalid[0].idle, invalid[1].idle);
     invalid.erase(invalid.begin());
   }
   skip_recent();
@@ -49,7 +49,7 @@ void Epochs::Record::invalidate_recent(Computed computed) {
 bool Epochs::Record::invalidates(Stamp stamp) const {
   return std::ranges::any_of(invalid, [&](const InvalidRange& range) {
     return range.first <= stamp.epoch() && stamp.epoch() <= range.last &&
-           (!stamp.is_computed() || range.computed == Computed::invalid);
+           (!stamp.is_idle() || range.idle == Idle::invalid);
   });
 }
 
@@ -64,9 +64,9 @@ void Epochs::Record::invalidate_unlisted() {
 }
 
 /// The checksums that have survived a kill in the page cache have now been synced, or lost.
-void Epochs::Record::decide_unsynced(Computed outcome) {
+void Epochs::Record::decide_unsynced(Idle outcome) {
   for (InvalidRange& range : invalid)
-    if (range.computed == Computed::unsynced) range.computed = outcome;
+    if (range.idle == Idle::unsynced) range.idle = outcome;
 }
 
 std::optional<Epochs::Record> Epochs::read() const {
@@ -83,13 +83,13 @@ std::optional<Epochs::Record> Epochs::read() const {
     return {};
   record.invalid.resize(ranges);
   for (InvalidRange& range : record.invalid) words >> range.first >> range.last;
-  if (version >= epoch_record_version_with_computed) {
+  if (version >= epoch_record_version_with_idle) {
     words >> record.cache_hash;
     for (InvalidRange& range : record.invalid) {
-      unsigned computed = 0;
-      words >> computed;
-      if (computed > static_cast<unsigned>(Computed::synced)) return {};
-      range.computed = static_cast<Computed>(computed);
+      unsigned idle = 0;
+      words >> idle;
+      if (idle > static_cast<unsigned>(Idle::synced)) return {};
+      range.idle = static_cast<Idle>(idle);
     }
   }
   if (version == epoch_record_version) words >> record.unlisted_before;
@@ -107,7 +107,7 @@ Errno Epochs::commit(Record record) {
     text += fmt::format("{} {}\n", range.first, range.last);
   text += std::to_string(record.cache_hash);
   for (const InvalidRange& range : record.invalid)
-    text += fmt::format(" {}", static_cast<unsigned>(range.computed));
+    text += fmt::format(" {}", static_cast<unsigned>(range.idle));
   text += fmt::format(" {}", record.unlisted_before);
   text.resize(disk_sector_bytes - 1, ' ');
   text += '\n';
@@ -130,10 +130,10 @@ Errno Epochs::enable(std::uint32_t new_generation, const std::string& cache_epoc
   has_awaited_index_before_ = record.unlisted_before != 0;
   if (stored_record && !was_stopped && !has_same_cache) record.unlisted_before = record.epoch + 1;
   if (was_stopped) {
-    record.decide_unsynced(Computed::synced);
+    record.decide_unsynced(Idle::synced);
     record.skip_recent();
   } else {
-    record.invalidate_recent(has_same_cache ? Computed::unsynced : Computed::invalid);
+    record.invalidate_recent(has_same_cache ? Idle::unsynced : Idle::invalid);
   }
   if (const Errno stored = commit(std::move(record)); stored != Errno::ok) return stored;
   if (!was_stopped || lacks_lengths) has_invalidated_ = true;
@@ -160,9 +160,9 @@ Errno Epochs::advance(bool is_synced) {
   has_failed_sync_ = has_failed_sync_ || !is_synced;
   Record record = record_;
   if (has_failed_sync_) {
-    record.invalidate_recent(Computed::invalid);
+    record.invalidate_recent(Idle::invalid);
   } else if (changes_[(record.epoch - 1) % 2] == 0) {
-    record.decide_unsynced(Computed::synced);
+    record.decide_unsynced(Idle::synced);
     ++record.epoch;
   } else {
     return Errno::ok;  // the epoch lasts until the changes of the previous one have ended

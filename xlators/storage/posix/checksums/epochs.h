@@ -18,15 +18,15 @@ namespace ashlar::posix {
 
 /// When a file or its checksums were last changed.
 struct Stamp {
-  /// Set in `marked_epoch` from when the scrubber has computed the checksums to the next change.
+  /// May be set in `marked_epoch` while no change of the file is in progress.
   /// A kill cannot separate such checksums from their data; only the loss of the page cache can.
-  static constexpr std::uint32_t computed_bit = 1u << 30;
+  static constexpr std::uint32_t idle_bit = 1u << 30;
 
   std::uint32_t generation = 0;  ///< Drawn when checksums are switched on; never 0.
   std::uint32_t marked_epoch = 0;
 
-  std::uint32_t epoch() const { return marked_epoch & ~computed_bit; }
-  bool is_computed() const { return (marked_epoch & computed_bit) != 0; }
+  std::uint32_t epoch() const { return marked_epoch & ~idle_bit; }
+  bool is_idle() const { return (marked_epoch & idle_bit) != 0; }
 };
 
 /// An epoch is the time between two checkpoints of features/index. The data and the checksums of
@@ -93,11 +93,11 @@ class Epochs {
   bool take_invalidation() { return has_invalidated_.exchange(false); }
 
  private:
-  /// What holds for the computed stamps in an invalid range. The values are stored.
-  enum class Computed : std::uint8_t { invalid = 0, unsynced = 1, synced = 2 };
+  /// What holds for the idle stamps in an invalid range. The values are stored.
+  enum class Idle : std::uint8_t { invalid = 0, unsynced = 1, synced = 2 };
   struct InvalidRange {
     std::uint32_t first = 0, last = 0;
-    Computed computed = Computed::invalid;
+    Idle idle = Idle::invalid;
   };
   struct Record {
     std::uint32_t generation = 0, epoch = 0;
@@ -110,8 +110,8 @@ class Epochs {
     void invalidate_unlisted();
     /// Moves on so far that no existing stamp is recent any more.
     void skip_recent() { epoch += unsynced_epochs + 1; }
-    void invalidate_recent(Computed computed);
-    void decide_unsynced(Computed outcome);
+    void invalidate_recent(Idle idle);
+    void decide_unsynced(Idle outcome);
   };
   /// The current epoch and the two before it can have changes that are not on the disk.
   static constexpr std::uint32_t unsynced_epochs = 3;

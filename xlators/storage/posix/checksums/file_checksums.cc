@@ -70,6 +70,7 @@ FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
 FileChecksums::Lock::~Lock() {
   invariant(!is_changing_ || file_.changes_ > 0, "a change of checksums is counted until it ends");
   if (is_changing_) --file_.changes_;
+  if (is_changing_ && file_.awaits_idle_stamp_) file_.owner_.has_changed = true;
   const std::lock_guard lock(file_.locks_mutex_);
   file_.locks_.erase(place_);
   file_.unlocked_.notify_all();
@@ -255,7 +256,7 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
                                                                  ChangeKind kind) {
   const std::lock_guard guard(mutex_);
   const bool is_alone = changes_++ == 0 && !owner_.epochs().has_unchecked_changes();
-  lock.is_changing_ = true;
+  awaits_idle_stamp_ = lock.is_changing_ = true;
   struct stat st{};
   st.st_size = std::numeric_limits<off_t>::max();
   if (kind.needs_size) {
@@ -340,14 +341,39 @@ Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
   return outcome == Errno::ok && (is_record_changed || !is_stored_) ? store(node) : outcome;
 }
 
-void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums) {
+/// The next change removes the mark in begin_change, before it touches the data. Returns whether
+/// the stamp has changed.
+bool FileChecksums::mark_idle(std::uint32_t own_changes) {
+  if (changes_ > own_changes) return false;
+  awaits_idle_stamp_ = false;
+  if (!is_loaded_ || record_.stamp.is_idle() || covered_blocks() != Blocks::infinity) return false;
+  record_.stamp.marked_epoch |= Stamp::idle_bit;
+  is_stored_ = false;
+  return true;
+}
+
+/// After an error the stamp stays as it is, which only makes the brick more cautious after a kill.
+void FileChecksums::store_idle_stamp() {
+  const std::lock_guard lock(mutex_);
+  if (!mark_idle(0)) return;
+  Node file = owner_.brick().handle(gfid_);
+  struct stat st{};
+  // The handle may lead to another file by now.
+  if (file.open_for_xattrs() != Errno::ok || file.stat(st) != Errno::ok || st.st_ino != ino_ ||
+      store(file) != Errno::ok)
+    record_.stamp.marked_epoch &= ~Stamp::idle_bit;
+}
+
+void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums, bool ends_change) {
   std::unique_lock lock(mutex_);
   const auto covered =
       std::span(sums).first(Blocks{first, std::min(first + sums.size(), known_blocks())}.count());
   if (covered.empty()) return;
   const bool has_tail = record_.tail_block().value_or(Blocks::infinity) < first + sums.size();
-  if (first < blocks_in_xattr || has_tail || !file_ || !is_stored_)
+  if (first < blocks_in_xattr || has_tail || !file_ || !is_stored_) {
+    if (ends_change) mark_idle(1);  // the xattr is written last
     return discard_after(node, store_sums(node, first, covered, false));
+  }
   // The record stays as it is, so changes of other blocks need not wait for this write.
   const SharedFd file = file_;
   lock.unlock();
@@ -403,8 +429,8 @@ void FileChecksums::extend(const Node& node, const Sums& sums, const Sums& hints
     record_.length_plus_one = *length + 1;
     record_.has_hints = false;
     record_.tail_sum = sums.empty() ? std::nullopt : std::optional(sums.back());
-    // The xattr is written after the checksum file, and the next change first removes this bit.
-    record_.stamp.marked_epoch |= Stamp::computed_bit;
+    // The xattr is written after the checksum file.
+    record_.stamp.marked_epoch |= Stamp::idle_bit;
   }
   if (outcome == Errno::ok) outcome = has_them ? store(node) : store_sums(node, first, sums, true);
   discard_after(node, outcome);

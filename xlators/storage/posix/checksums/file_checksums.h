@@ -76,7 +76,11 @@ class FileChecksums {
   /// As begin_change, for the scrubber, which has locked the whole file. Returns as covered().
   Result<std::uint64_t> begin_renewal(const Node& node);
   /// Stores checksums from the block `first` on, as far as the file has checksums or hints.
-  void put(const Node& node, std::uint64_t first, const Sums& sums);
+  /// ends_change  nothing else remains of the change, so that the stamp may become idle
+  void put(const Node& node, std::uint64_t first, const Sums& sums, bool ends_change = false);
+  /// Marks the stamp as idle unless a change is in progress.
+  void store_idle_stamp();
+  bool awaits_idle_stamp() const { return awaits_idle_stamp_; }
   /// As put, for blocks of zeros.
   void clear(const Node& node, Blocks blocks);
   /// Appends checksums to the covered prefix. `length` is given if they reach the end of the file.
@@ -101,6 +105,8 @@ class FileChecksums {
   /// See bitrot::Request.
   Errno confirm(const Node& node, std::uint64_t first, const Sums& sums);
   Errno confirm_all(const Node& node);
+  /// The file has received data from one that awaits confirmation, and now awaits it too.
+  void require_confirmation(const Node& node);
   Errno keep_outvoted(const Node& node, std::uint64_t block);
 
   // file_length.cc
@@ -112,7 +118,7 @@ class FileChecksums {
   Errno restore_length(const Node& node, struct stat& st);
   /// Records the present length, if the checksums were written without one.
   Errno add_missing_length(const Node& node);
-  /// Returns the first ranges of `blocks` whose checksums are not those of zeros.
+  /// Returns the first ranges of `blocks` whose checksums or hints are not those of zeros.
   Result<std::vector<Blocks>> find_data(const Node& node, Blocks blocks, std::size_t ranges_max);
 
   /// Returns those of `blocks` that had a wrong content. They stay bad if the checksums become
@@ -144,6 +150,7 @@ class FileChecksums {
   std::uint64_t covered_blocks() const;
   std::uint64_t known_blocks() const;
   void enter_doubt();
+  bool mark_idle(std::uint32_t own_changes);
   bool may_rely_on_index() const;
   void restart(bool is_complete);
   Errno update_stamp(const Node& node, bool changes_data);
@@ -163,6 +170,7 @@ class FileChecksums {
   std::list<Blocks> locks_;
   std::mutex mutex_;  ///< Protects the rest.
   std::atomic<std::uint32_t> changes_ = 0;
+  std::atomic<bool> awaits_idle_stamp_ = false;
   bool is_loaded_ = false, may_be_signed_ = true;
   bool is_stored_ = false;  ///< The xattr has the current stamp and length.
   /// The record has no length, but there are no checksums beyond the end of the file.

@@ -130,6 +130,13 @@ Errno FileChecksums::keep_outvoted(const Node& node, std::uint64_t block) {
   return Errno::ok;
 }
 
+void FileChecksums::require_confirmation(const Node& node) {
+  const std::lock_guard lock(mutex_);
+  if (known_blocks() > 0 && std::exchange(record_.is_confirmed, false))
+    discard_after(node, store(node));
+  report_unconfirmed(bitrot::whole_file_block);
+}
+
 Errno FileChecksums::confirm_all(const Node& node) {
   const std::lock_guard lock(mutex_);
   if (const Errno loaded = load(node); loaded != Errno::ok) return loaded;

@@ -69,7 +69,10 @@ Result<std::vector<bitrot::Blocks>> FileChecksums::find_data(const Node& node, B
   std::vector<Blocks> found;
   for (std::uint64_t at = blocks.first; at < blocks.end && found.size() < ranges_max;) {
     if (at >= in_xattr) {
-      const SharedFd file = checksum_file(node);
+      std::unique_lock lock(mutex_);
+      TRY_VOID(as_result(load(node)));
+      const SharedFd file = at < known_blocks() ? file_ : nullptr;
+      lock.unlock();
       if (!file) break;
       const off_t data = ::lseek(file->get(), static_cast<off_t>(at * bytes_per_sum), SEEK_DATA);
       if (data < 0 && errno == ENXIO) break;

@@ -10,11 +10,11 @@ namespace ashlar::posix {
 namespace {
 
 /// The two highest bits of the stored epoch tell the forms apart. The long form with a length has
-/// the highest, and may have Stamp::computed_bit. The short form has only the second highest.
+/// the highest, and may have Stamp::idle_bit. The short form has only the second highest.
 constexpr std::uint32_t long_form_with_length = 1u << 31, short_form = 1u << 30;
 
 namespace record_flags {
-constexpr std::uint8_t computed = 1, has_file = 2, unconfirmed = 4, has_hints = 8, partial = 16,
+constexpr std::uint8_t idle = 1, has_file = 2, unconfirmed = 4, has_hints = 8, partial = 16,
                        has_tail = 32, folded = 64, all_sums = 128;
 }
 
@@ -52,7 +52,7 @@ void decode_short_form(RecordReader& in, ChecksumRecord& record) {
     return (flags & flag) != 0;
   };
   record.stamp.marked_epoch &= ~short_form;
-  if (has(record_flags::computed)) record.stamp.marked_epoch |= Stamp::computed_bit;
+  if (has(record_flags::idle)) record.stamp.marked_epoch |= Stamp::idle_bit;
   record.has_file = has(record_flags::has_file);
   record.is_confirmed = !has(record_flags::unconfirmed);
   record.has_hints = has(record_flags::has_hints);
@@ -107,7 +107,7 @@ std::string ChecksumRecord::encode(bool may_fold) const {
   const bool is_folded = folded || (may_fold && !has_one_sum);
   const bool has_all_sums = !is_folded && !has_one_sum, has_tail = tail_sum && tail_block();
   std::uint8_t flags = 0;
-  for (const auto& [is_set, flag] : {std::pair(stamp.is_computed(), record_flags::computed),
+  for (const auto& [is_set, flag] : {std::pair(stamp.is_idle(), record_flags::idle),
                                      {has_file, record_flags::has_file},
                                      {!is_confirmed, record_flags::unconfirmed},
                                      {has_hints, record_flags::has_hints},

@@ -57,7 +57,8 @@ Result<std::uint64_t> copy_through_memory(const DataFile& from, const DataFile& 
     part = part.first(static_cast<std::size_t>(got));
     TRY_VOID(as_result(to.write_all(part, op.off_out + done)));
     if (!unconfirmed.empty() || from.awaits_confirmation())
-      TRY_VOID(as_result(to.unconfirm(bitrot::Blocks::of_bytes(op.off_out + done, part.size()))));
+      TRY_VOID(
+          as_result(to.unconfirm(from, bitrot::Blocks::of_bytes(op.off_out + done, part.size()))));
     done += part.size();
   }
   return done;

@@ -60,8 +60,9 @@ ssize_t verify_read(const Call& call, const Read& op, const DataFile& file,
                     std::span<std::byte> buffer, std::size_t got, Dict& reply) {
   bitrot::Unconfirmed unconfirmed;
   const ssize_t good = file.verify(buffer, got, op.offset, &unconfirmed);
-  // Heal and rebalance would give old damage new checksums.
-  const bool is_for_copy = call.pid == pids::self_heal || call.pid == pids::rebalance;
+  // Whoever writes the data again would give old damage new checksums.
+  const bool is_for_copy = call.pid == pids::self_heal || call.pid == pids::rebalance ||
+                           op.xdata.contains(bitrot::unconfirmed_key);
   if (is_for_copy && good > 0 && file.awaits_confirmation())
     unconfirmed.add(bitrot::whole_file_block);
   unconfirmed.add_to(reply);

@@ -74,6 +74,7 @@ Result<std::uint64_t> DataFile::clone(const DataFile& source, std::uint64_t sour
   CloneLocks locks(*from, read, *to, written);
   TRY(FileChecksums::Sums sums, from->get_for_clone(source.node_, read));
   TRY_VOID(to->begin_change(node_, locks.of_destination(), {}));
+  if (from->awaits_confirmation(source.node_)) to->require_confirmation(node_);
   const Result<std::uint64_t> copied = copy();
   std::uint64_t end = offset + size;
   if (copied != size) {
@@ -92,13 +93,14 @@ Result<std::uint64_t> DataFile::clone(const DataFile& source, std::uint64_t sour
   return copied;
 }
 
-Errno DataFile::unconfirm(bitrot::Blocks blocks) const {
+Errno DataFile::unconfirm(const DataFile& source, bitrot::Blocks blocks) const {
   const Epochs::Change running(brick_.checksums().epochs());
   if (!running.keeps_checksums()) return Errno::ok;
   const auto file = checksums();
   if (!file) return file.error().code;
   FileChecksums::Lock lock(**file, blocks);
   if (const auto begun = (*file)->begin_change(node_, lock, {}); !begun) return begun.error().code;
+  if (source.awaits_confirmation()) (*file)->require_confirmation(node_);
   store_cloned_sums(**file, node_, blocks.first,
                     FileChecksums::Sums(blocks.count(), FileChecksums::missing_sum));
   return Errno::ok;

@@ -218,10 +218,7 @@ off_t DataFile::seek(std::uint64_t offset, int whence) const {
                           ? Blocks{block, block + 1}
                           : Blocks{offset / block_bytes, at < 0 ? bitrot::name_block.first : block};
   const std::shared_ptr<FileChecksums> file = brick_.checksums().of(gfid_, st.st_ino);
-  const Result<std::uint64_t> covered = file->covered(node_);
-  if (!covered) return minus_errno_of(covered.error());
-  const Result<std::vector<Blocks>> data =
-      file->find_data(node_, {hole.first, std::min(hole.end, *covered)}, 1);
+  const Result<std::vector<Blocks>> data = file->find_data(node_, hole, 1);
   if (!data) return minus_errno_of(data.error());
   const std::vector<std::uint64_t> bad =
       file->known_bad({hole.first, data->empty() ? hole.end : data->front().first});
@@ -313,7 +310,7 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
     else
       --replaced.end;
   }
-  file.put(node_, blocks.first, sums);
+  file.put(node_, blocks.first, sums, true);
   file.report_good(node_, replaced, edit.data != nullptr);
   return done;
 }

@@ -77,7 +77,7 @@ class DataFile {
   Result<std::uint64_t> clone(const DataFile& source, std::uint64_t source_offset,
                               std::uint64_t offset, std::uint64_t size) const;
   /// Has the blocks, which are a copy of unconfirmed ones, compared with the other bricks.
-  Errno unconfirm(bitrot::Blocks blocks) const;
+  Errno unconfirm(const DataFile& source, bitrot::Blocks blocks) const;
 
   /// Calls fsync(2) or fdatasync(2). After a failure the disk may have the old or the new content
   /// of any unsynced block, so the file's checksums are in doubt, and it loses its cached pages.

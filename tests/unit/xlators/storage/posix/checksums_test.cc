@@ -81,6 +81,14 @@ class ChecksumsTest : public PosixTest {
     });
     std::filesystem::rename(path("epochs"), epochs);
   }
+  static constexpr const char* record_name = "trusted.glusterfs.sums.stime";
+  bool is_idle(const char* file) const { return (xattr(path(file), record_name).at(8) & 1) != 0; }
+  /// Makes it seem that the kill has interrupted a change of the file.
+  void interrupt(const char* file) const {
+    std::string record = xattr(path(file), record_name);
+    record.at(8) = static_cast<char>(record.at(8) & ~1);
+    ASSERT_EQ(::setxattr(path(file).c_str(), record_name, record.data(), record.size(), 0), 0);
+  }
   std::size_t checksum_files() const {
     std::size_t count = 0;
     for (const auto& one :
@@ -248,7 +256,10 @@ TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
     checkpoints(2);
     write(rewritten, "x");
   });
-  for (const char* name : {"old", "recent", "rewritten"}) flip(name, 5);
+  for (const char* name : {"old", "recent", "rewritten"}) {
+    interrupt(name);
+    flip(name, 5);
+  }
   serve([&] {
     EXPECT_EQ(read_error(open("old"), 0), Errno::io);
     for (const char* name : {"recent", "rewritten"})
@@ -266,6 +277,7 @@ TEST_F(ChecksumsTest, AfterAKillOnlyTheBlocksThatDifferAreUnconfirmed) {
     await("renewing", 0);
     make("f", content);
   });
+  interrupt("f");
   for (const std::uint64_t changed : {3, 15}) flip("f", changed * block);
   const auto expect_unconfirmed = [&](const std::string& ranges) {
     const Read::Reply reply = must(Read{.fd = open("f"), .size = 20 * block});
@@ -366,9 +378,46 @@ TEST_F(ComputedChecksumsTest, TheySurviveAPowerLossAfterACheckpoint) {
   expect_at_next_start(true);
 }
 
-TEST_F(ComputedChecksumsTest, AKillAfterAChangeInvalidatesThem) {
+TEST_F(ComputedChecksumsTest, AKillDuringAChangeInvalidatesThem) {
   serve_and_crash([&] { write(open("f"), "x"); });
+  interrupt("f");
   expect_at_next_start(false);
+}
+
+TEST_F(ChecksumsTest, AKillCastsNoDoubtOnAFileThatWasNotBeingChanged) {
+  serve_and_crash([&] {
+    await("renewing", 0);
+    make("new", noise(20 * block));
+    EXPECT_TRUE(is_idle("new"));
+    const FdPtr image = make("image", noise(20 * block));
+    must(Write{.fd = image, .offset = 12 * block, .data = Payload(IoBuf::copy_of(noise(block)))});
+    for (int tries = 0; tries < 200 && !is_idle("image"); ++tries)
+      this_fiber::sleep_for(std::chrono::milliseconds(50));
+  });
+  for (const char* name : {"new", "image"}) flip(name, 15 * block);
+  resize("new", 21 * block);
+  serve([&] {
+    for (const char* name : {"new", "image"})
+      EXPECT_EQ(read_error(open(name), 15 * block), Errno::io) << name;
+    EXPECT_EQ(lookup(root(), "new").stat.size, 20 * block);
+  });
+}
+
+TEST_F(ChecksumsTest, ALostExtentIsNoHoleWhileTheChecksumsAreInDoubt) {
+  serve_and_crash([&] {
+    await("renewing", 0);
+    make("f", noise(40 * block));
+  });
+  interrupt("f");
+  const Descriptor file(::open(path("f").c_str(), O_RDWR));
+  ASSERT_EQ(
+      ::fallocate(file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 16 * block, 16 * block),
+      0);
+  options["ashlar.scrub-paused"] = "on";
+  serve([&] {
+    const Seek seek{.fd = open("f"), .offset = 16 * block, .what = SeekWhat::data};
+    EXPECT_EQ(must(seek).offset, 16 * block);
+  });
 }
 
 TEST_F(ChecksumsTest, ARewrittenLastBlockIsGoodBeforeTheFileHasNewChecksums) {
@@ -378,6 +427,7 @@ TEST_F(ChecksumsTest, ARewrittenLastBlockIsGoodBeforeTheFileHasNewChecksums) {
     flip("f", 90);
     EXPECT_EQ(read_error(fd, 0), Errno::io);
   });
+  interrupt("f");
   options["ashlar.scrub-paused"] = "on";
   serve([&] {
     const FdPtr fd = open("f");

@@ -420,6 +420,11 @@ class ChecksumFaultTest : public PosixFaultTest {
     });
     for (std::size_t i = 0; i < records.size(); ++i)
       std::ofstream(records.at(i)) << saved.at(i).str();
+    // The kill interrupts a change of "f", whose stamp is therefore not idle.
+    constexpr const char* name = "trusted.glusterfs.sums.stime";
+    std::string record = xattr(path("f"), name);
+    record.at(8) = static_cast<char>(record.at(8) & ~1);
+    ASSERT_EQ(::setxattr(path("f").c_str(), name, record.data(), record.size(), 0), 0);
   }
   FdPtr reopen(const std::string& name) {
     return Fd::anonymous(inode_of(lookup(root(), name).stat), O_RDWR);
