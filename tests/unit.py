@@ -114,6 +114,7 @@ SLOW_CASES = [
     # The quick suite runs these on other layouts, or in other modes.
     "Layouts/DegradedLayoutTest.*/2", "Layouts/AttachedLayoutTest.*/5", "Modes/RmdirStepsTest.*/2",
     "Seeds/SharedFolder.OnGroupsOfCopies/*", "Layouts/LockDelegationTest.*/2",
+    "Layouts/OutdatedGraphTest.*/3", "Layouts/ShardedTest.*/1", "Layouts/PutMessagesTest.*/3", "Sets/AtomicPutTest.*/1",
     *later_seeds("AccountingTest.*/", first=5),
     *later_seeds("DistributeFailure.*/", "DistributeRace.*/", "RebalanceRace.*/", "SharedFolder.*/", "WholeTask.*/",
                  first=1),

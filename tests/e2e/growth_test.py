@@ -1,6 +1,6 @@
 """A volume that grows or shrinks moves only the files that it must."""
 
-from lib.case import only_ashlar, quick
+from lib.case import only_ashlar
 from lib.rebalance import add_brick, check_bricks, wait_until_done
 from lib.volume import Volume
 
@@ -14,7 +14,6 @@ def rebalance(volume):
     return int(done["files"])
 
 
-@quick
 def test_only_the_share_of_one_brick_moves(box):
     volume = Volume.create(box.node(), bricks=4)
     only_ashlar(volume, "gives every directory equal ranges again")

@@ -8,7 +8,6 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 from e2e.last_copy_test import heal
-from lib.case import quick
 from lib.kinds import create, for_kinds
 from lib.shell import wait_for
 
@@ -86,7 +85,6 @@ def work_through(box, form, bricks, change):
     work.end()
 
 
-@quick
 def test_one_copy_becomes_three(box):
     work_through(box, (), 1, lambda _, new: ("add-brick", "replica", "3", *new[:2]))
 

@@ -4,7 +4,7 @@ What differs stands in docs/reference/posix.md, with its reason. `tests/posix/pr
 """
 
 import compare
-from lib.case import Skipped, quick, timeout
+from lib.case import Skipped, timeout
 
 
 def _differences(box, **part):
@@ -18,7 +18,6 @@ def _differences(box, **part):
     return compare.differences(expected, found)
 
 
-@quick
 def test_quick_rows(box):
     unexplained, _ = compare.sort_out(_differences(box, quick=True))
     assert not unexplained, "\n".join(compare.describe(unexplained))

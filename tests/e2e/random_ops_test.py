@@ -190,7 +190,6 @@ def test_close_to_open_on_one_brick(box):
     compare_close_to_open(box)
 
 
-@quick
 @timeout(3600)
 def test_close_to_open_on_two_by_three(box):
     compare_close_to_open(box, **TWO_BY_THREE)

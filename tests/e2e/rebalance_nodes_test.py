@@ -6,7 +6,7 @@ import pty
 import re
 import signal
 
-from lib.case import only_ashlar, quick, timeout
+from lib.case import only_ashlar, timeout
 from lib.clients import Worker
 from lib.pool import PoolVolume, connected, kill_host, make_pool
 from lib.rebalance import check_bricks, data_files, report, wait_until_done
@@ -62,7 +62,6 @@ def mover(node):
     return None
 
 
-@quick
 def test_each_host_moves_its_files(box):
     grown = Grown(box, 300)
     first, second, third = grown.nodes

@@ -157,7 +157,7 @@ def test_a_small_write_does_not_encode_old_damage_again(box):
 
     volume = create(box, "disperse6")
     data = use_before_the_comparison(volume, rewrite_one_byte)
-    wait_for("the right data", lambda: (mount_reading(volume, 0) / "large").read_bytes() == data, timeout_s=60, poll_s=2)
+    wait_for("the right data", lambda: (mount_reading(volume, 0) / "large").read_bytes() == data, poll_s=2)
 
 
 def test_a_tie_is_an_error_in_a_clone_too(box):

@@ -3,7 +3,7 @@
 import os
 
 from lib import workloads
-from lib.case import as_user, quick, timeout
+from lib.case import as_user, timeout
 from lib.shell import run
 from lib.volume import Volume
 
@@ -127,7 +127,6 @@ def test_rsync_as_a_user(box):
     work_as_user(box, workloads.Rsync)
 
 
-@quick
 @timeout(600)
 def test_sqlite_as_a_user(box):
     work_as_user(box, workloads.Sqlite)

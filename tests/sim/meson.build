@@ -31,7 +31,7 @@ test('cluster-sim-marks', cluster_sim, suite: 'long', timeout: 900,
   args: ['--seeds', '1-12', '--expect', 'a change is in doubt', '--expect', 'a descriptor is used again after a pause',
     '--expect', 'a cache answers while a brick is away',
     '--expect', 'an open file moves to a new graph', '--expect', 'heal daemon: unverified bricks are verified'])
-test('cluster-sim-outages', cluster_sim, timeout: 300,
+test('cluster-sim-outages', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'disperse3+outages,away,host,again,clocks,revert,full,kills,appends', '--seeds', '1-5',
     '--expect', 'everything is read while a server is away', '--expect', 'a client dies together with bricks',
     '--expect', 'the power fails again during recovery', '--expect', 'the servers boot with another time',
@@ -45,7 +45,7 @@ test('cluster-sim-appends', cluster_sim, timeout: 300,
 test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
   args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'the outdated server boots first',
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
-test('cluster-sim-addresses', cluster_sim, timeout: 300,
+test('cluster-sim-addresses', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'disperse3,addresses', '--seeds', '1-2', '--expect', 'a brick refuses a connection that is meant for another'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,revert,full', '--seeds', '4-5', '--expect', 'a disk returns to the state of a stopped brick'])
