@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/runtime/reached.h"
+#include "protocol/cluster/lock_guard.h"
 
 namespace ashlar::sim {
 
@@ -259,9 +260,14 @@ bool Worker::may_be_nameless(const Gfid& gfid) const {
 }
 
 bool Worker::has_lost_lock(const Gfid& gfid, Errno code) const {
-  const auto is_locked = [&](const Opened& file) { return file.gfid == gfid && file.had_lock; };
-  return code == Errno::badfd && cluster_.fault_phases > 0 &&
-         std::ranges::any_of(opened_, is_locked);
+  if (code != Errno::badfd || cluster_.fault_phases == 0) return false;
+  // The loss of any lock also ends the client's other descriptors. A close has released its own.
+  const auto has_lost = [&](const Opened& file) {
+    if (file.gfid != gfid || file.had_lock) return file.gfid == gfid;
+    return LockGuard::predates_loss(
+        *(file.fd() ? file.fd() : FdPtr(new Fd(session_->graph().inodes().root(), 0))));
+  };
+  return std::ranges::any_of(opened_, has_lost);
 }
 
 void Worker::note_lookup(const std::string& path, const Session::Place& place) {
