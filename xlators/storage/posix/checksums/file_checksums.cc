@@ -282,6 +282,18 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
   return static_cast<std::uint64_t>(st.st_size);
 }
 
+/// Folded checksums locate only one differing block. If a power loss interrupts an overwrite, they
+/// say nothing about the other blocks either, and the replicas may then tie about damage in these.
+Errno FileChecksums::prepare_overwrite(const Node& node, std::uint64_t offset) {
+  const std::lock_guard lock(mutex_);
+  const bool has_several_blocks = record_.length_plus_one > bitrot::block_bytes + 1;
+  if (!owner_.has_peers || record_.stays_unfolded || record_.folded || !has_several_blocks ||
+      offset + 1 >= record_.length_plus_one || offset >= blocks_in_xattr * bitrot::block_bytes)
+    return Errno::ok;
+  record_.stays_unfolded = true;
+  return store(node);
+}
+
 Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {
   const std::lock_guard lock(mutex_);
   const auto has_record = [&] { return owner_.epochs().is_of_generation(record_.stamp); };

@@ -56,6 +56,7 @@ void decode_short_form(RecordReader& in, ChecksumRecord& record) {
   record.has_file = has(record_flags::has_file);
   record.is_confirmed = !has(record_flags::unconfirmed);
   record.has_hints = has(record_flags::has_hints);
+  record.stays_unfolded = has(record_flags::all_sums);
   if (has(record_flags::all_sums))
     record.sums = in.take<HeadSums>();
   else if (has(record_flags::folded))
@@ -104,7 +105,7 @@ ChecksumRecord ChecksumRecord::decode(std::string_view bytes) {
 std::string ChecksumRecord::encode(bool may_fold) const {
   const bool has_one_sum =
       !folded && std::ranges::all_of(std::span(sums).subspan(1), [](auto sum) { return sum == 0; });
-  const bool is_folded = folded || (may_fold && !has_one_sum);
+  const bool is_folded = folded || (may_fold && !stays_unfolded && !has_one_sum);
   const bool has_all_sums = !is_folded && !has_one_sum, has_tail = tail_sum && tail_block();
   std::uint8_t flags = 0;
   for (const auto& [is_set, flag] : {std::pair(stamp.is_idle(), record_flags::idle),

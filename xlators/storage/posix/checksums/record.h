@@ -39,6 +39,7 @@ struct ChecksumRecord {
   /// can change the checksum file earlier. Records of earlier releases lack it.
   std::optional<std::uint32_t> tail_sum = {};
   bool has_file = false;
+  bool stays_unfolded = false;      ///< The first blocks have been overwritten, or were bad.
   std::uint64_t renewed_up_to = 0;  ///< 1 + the covered blocks; 0 if all are.
   /// The blocks that are not covered have checksums too, but a crash may have outdated some.
   bool has_hints = false;

@@ -320,6 +320,20 @@ TEST_F(ChecksumsTest, TheShortRecordLocatesOneBadBlockAndNeverMissesTwo) {
   });
 }
 
+TEST_F(ChecksumsTest, AnOverwrittenFileKeepsAHintForEachOfItsFirstBlocks) {
+  options["ashlar.has-peers"] = "on";
+  serve_and_crash([&] {
+    await("renewing", 0);
+    write(make("f", noise(8 * block)), "x", 100);
+  });
+  interrupt("f");
+  for (const std::uint64_t changed : {2, 5}) flip("f", changed * block);
+  serve([&] {
+    const Read::Reply reply = must(Read{.fd = open("f"), .size = 8 * block});
+    EXPECT_EQ(reply.xdata.get_bytes(bitrot::unconfirmed_key).value_or(""), "2 3\n5 6\n");
+  });
+}
+
 TEST_F(ChecksumsTest, ABadBlockStaysBadInAClone) {
   serve([&] {
     await("renewing", 0);
