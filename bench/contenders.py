@@ -142,6 +142,16 @@ class PassThrough:
         self._process.wait(10)
 
 
+def set_option(volume: Volume, key: str, value: str) -> None:
+    """Sets an option of a stopped volume. `volume set` does not accept features.bitrot."""
+    if key != "features.bitrot":
+        volume.set(key, value)
+        return
+    volume.start()
+    volume.node.gluster("volume", "bitrot", volume.name, "enable" if value == "on" else "disable")
+    volume.stop()
+
+
 def parse_name(name):
     """Splits `ashlar:KEY=VALUE:KEY=VALUE` into the product and its volume options. Raises ValueError."""
     product, *settings = name.split(":")

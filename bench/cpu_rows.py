@@ -51,7 +51,7 @@ class _Contender:
             server.gluster("pool", "secure")
             mount_options = f"credential={authorize(self.volume, 'bench')}"
         for key, value in settings:
-            self.volume.set(key, value)
+            contenders.set_option(self.volume, key, value)
         self.volume.start()
         self.mounts = [client.mount(server, "bench", mount_options) for _ in range(WORKERS)]
         self._clients = [mount.client_pid() for mount in self.mounts]

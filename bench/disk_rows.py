@@ -39,12 +39,7 @@ class _Contender:
         if not product.is_ashlar:  # Ashlar's direct writes wait for the bricks by default
             self._volume.set("performance.strict-o-direct", "on")
         for key, value in settings:
-            if key == "features.bitrot":  # `volume set` does not accept this key
-                self._volume.start()
-                self._server.gluster("volume", "bitrot", "bench", "enable" if value == "on" else "disable")
-                self._volume.stop()
-            else:
-                self._volume.set(key, value)
+            contenders.set_option(self._volume, key, value)
 
     def start(self) -> None:
         self._volume.start()
