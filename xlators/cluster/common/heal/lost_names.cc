@@ -69,7 +69,7 @@ Result<Void> HealDaemon::restore_names(const InodePtr& directory) {
   Call call = daemon_call();
   // The changes that a brick has missed are no damage.
   TRY(const Healed missed, work_.heal_object(call, directory));
-  if (missed > Healed::healed) return Void{};  // the heal index still has the directory
+  if (missed > Healed::healed) return group_.raise(Errno::again, "the directory needs heal first");
   TRY(const std::vector<DifferingEntry> entries,
       differing_entries(group_, call, directory, group_.all(), listing_keys::Digest::names));
   const auto restore = [&](const DifferingEntry& entry) -> Result<Void> {

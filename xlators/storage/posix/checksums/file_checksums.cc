@@ -284,14 +284,16 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
 
 /// Folded checksums locate only one differing block. If a power loss interrupts an overwrite, they
 /// say nothing about the other blocks either, and the replicas may then tie about damage in these.
-Errno FileChecksums::prepare_overwrite(const Node& node, std::uint64_t offset) {
+void FileChecksums::prepare_overwrite(const Node& node, std::uint64_t offset) {
   const std::lock_guard lock(mutex_);
   const bool has_several_blocks = record_.length_plus_one > bitrot::block_bytes + 1;
   if (!owner_.has_peers || record_.stays_unfolded || record_.folded || !has_several_blocks ||
       offset + 1 >= record_.length_plus_one || offset >= blocks_in_xattr * bitrot::block_bytes)
-    return Errno::ok;
+    return;
   record_.stays_unfolded = true;
-  return store(node);
+  // A full disk must not refuse an overwrite. The record stays folded, and the change stores it
+  // again, which handles any other error.
+  if (store(node) != Errno::ok) record_.stays_unfolded = false;
 }
 
 Result<std::uint64_t> FileChecksums::begin_renewal(const Node& node) {

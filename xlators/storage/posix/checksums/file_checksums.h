@@ -89,7 +89,7 @@ class FileChecksums {
               std::optional<std::uint64_t> length);
   /// Call this after begin_change, and before the bytes from `offset` on change.
   /// cost  1 syscall for the first overwrite within the file's first blocks
-  Errno prepare_overwrite(const Node& node, std::uint64_t offset);
+  void prepare_overwrite(const Node& node, std::uint64_t offset);
   /// Records the length after a truncation, or else that the file has at least this length. The
   /// next put() or clear() stores it.
   void set_length(std::uint64_t length, bool is_truncation);

@@ -283,8 +283,7 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   }
   if (is_append) edit.offset = *file_bytes;
   if (edit.size > 0 && !(edit.truncates && edit.offset == 0))
-    if (const Errno prepared = file.prepare_overwrite(node_, edit.offset); prepared != Errno::ok)
-      return -static_cast<ssize_t>(prepared);
+    file.prepare_overwrite(node_, edit.offset);
   PartialBlocks partial(node_, edit.offset, *file_bytes);
   if (const Errno read = edit.size > 0 ? partial.examine(file, edit.size) : Errno::ok;
       read != Errno::ok)

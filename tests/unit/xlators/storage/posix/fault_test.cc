@@ -25,6 +25,7 @@ struct Faults {
   std::atomic<int> full_syncs = 0, data_syncs = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
+  std::atomic<std::size_t> writable_bytes = 0;           ///< Of that xattr, as in a full inode.
   std::atomic<const char*> unreadable_link = nullptr;    ///< The end of its name.
   std::atomic<const char*> name_without_room = nullptr;  ///< A rename to it needs a new block.
   std::atomic<int> list_errno = 0;
@@ -89,8 +90,10 @@ int __wrap_fsetxattr(int fd, const char* name, const void* value, size_t size, i
     faults.is_blocked = true;
     faults.is_frozen.wait(true);
   }
-  return is_named(name, faults.unwritable_xattr) ? fail_with(ENOSPC)
-                                                 : __real_fsetxattr(fd, name, value, size, flags);
+  const bool fits = size > 0 && size <= faults.writable_bytes;
+  return is_named(name, faults.unwritable_xattr) && !fits
+             ? fail_with(ENOSPC)
+             : __real_fsetxattr(fd, name, value, size, flags);
 }
 int __wrap_renameat(int from_dir, const char* from, int to_dir, const char* to) {
   return is_named(to, faults.name_without_room) ? fail_with(ENOSPC)
@@ -115,6 +118,7 @@ class PosixFaultTest : public PosixTest {
   void TearDown() override {
     faults.syncs_to_fail = faults.reads_until_failure = faults.list_errno = 0;
     faults.bad_sector = -1;
+    faults.writable_bytes = 0;
     faults.name_without_room = nullptr;
     faults.unreadable_xattr = faults.unwritable_xattr = faults.unreadable_link = nullptr;
     PosixTest::TearDown();
@@ -519,6 +523,21 @@ TEST_F(ChecksumFaultTest, ABlockThatIsUnreadableDuringARenewalRecoversAndGetsACh
     EXPECT_EQ(status("damaged_files"), 0);
     corrupt("f", sector);
     EXPECT_EQ(error_at(fd, sector), Errno::io);
+  });
+}
+
+TEST_F(ChecksumFaultTest, AnOverwriteNeedsNoRoomForALongerRecord) {
+  options["ashlar.has-peers"] = "on";
+  serve([&] {
+    await_scrubber();
+    const FdPtr fd = create(root(), "f");
+    write(fd, std::string(30'000, 'o'));
+    faults.unwritable_xattr = "trusted.glusterfs.sums.stime";
+    faults.writable_bytes = 24;
+    write(fd, "new", 10);
+    EXPECT_EQ(content_of(fd).substr(9, 5), "onewo");
+    corrupt("f", 20'000);
+    EXPECT_EQ(error_at(fd, 20'000), Errno::io);
   });
 }
 
