@@ -307,23 +307,32 @@ Result<Void> UndoLogs::save(const Gfid& gfid, const DataFile& file, const SyncPo
     if (const auto needed = range_to_save(index->saved, range, base.length); needed.size > 0)
       missing.push_back(needed);
   if (missing.empty()) return Void{};
+  Result<Void> added = add(gfid, file, base, missing, *index, is_new && is_first_write);
+  // The next start would take the records of a write that was refused for those of a lost one.
+  if (!added && index->base != base) remove(gfid);
+  return added;
+}
 
-  const bool needs_file = index->file_bytes == 0 && !index->is_reusable;
+/// may_use_slot  the log is new, and nothing has changed the fragment since `base`
+Result<Void> UndoLogs::add(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
+                           std::span<write_ranges::Range> missing, Index& index,
+                           bool may_use_slot) {
+  const bool needs_file = index.file_bytes == 0 && !index.is_reusable;
   TRY(const Descriptor log, needs_file ? create_log(gfid) : open_log(gfid));
-  if (needs_file) *index = Index{.is_loaded = true, .is_reusable = true};
+  if (needs_file) index = Index{.is_loaded = true, .is_reusable = true};
   UndoAppender appender{log.get(), brick_->file_system(), file,
-                        base,      index->saved,          index->file_bytes};
+                        base,      index.saved,           index.file_bytes};
   std::uint64_t reached = 0;
   for (write_ranges::Range& range : missing) {
     TRY(reached, appender.append(std::max(range.offset, reached), range.end()));
     range.size = reached - range.offset;
   }
-  if (!is_new || !is_first_write || !copy_to_slot(gfid, log.get(), appender.file_bytes, *index))
-    TRY_VOID(sync_log(log.get(), *index));
-  index->base = base;
-  index->file_bytes = appender.file_bytes;
+  if (!may_use_slot || !copy_to_slot(gfid, log.get(), appender.file_bytes, index))
+    TRY_VOID(sync_log(log.get(), index));
+  index.base = base;
+  index.file_bytes = appender.file_bytes;
   for (const write_ranges::Range& range : missing)
-    add_range(index->saved, range.offset, range.end());
+    add_range(index.saved, range.offset, range.end());
   return Void{};
 }
 

@@ -66,6 +66,8 @@ class UndoLogs {
 
   /// Null if there is no log.
   Result<std::shared_ptr<Index>> find(const Gfid& gfid);
+  Result<Void> add(const Gfid& gfid, const DataFile& file, const SyncPoint& base,
+                   std::span<write_ranges::Range> missing, Index& index, bool may_use_slot);
   Result<Descriptor> open_log(const Gfid& gfid, int flags = 0) const;
   Result<Descriptor> create_log(const Gfid& gfid) const;
   Result<Void> sync_log(int log, Index& index);

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <climits>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -138,6 +139,17 @@ TEST_F(GroupedWriteTest, TakesOneVersionStepAndOneSyncOfTheUndoLog) {
     EXPECT_EQ(changes.xattr_writes, 3) << "the sync mark, the version and the size";
     must(request(fd));
     EXPECT_EQ(changes.data_syncs, 1) << "the log has all ranges already";
+  });
+}
+
+/// After a restart, such a log would count as evidence of an overwrite, and the fragment as lost.
+TEST_F(GroupedWriteTest, LeavesNoUndoLogIfABadBlockPreventsIt) {
+  options["ashlar.bitrot"] = "on";
+  serve([&] {
+    const FdPtr fd = make_fragment("f");
+    std::fstream(path("f")).seekp(120'000) << "rot";  // in the log's unit for the third part
+    EXPECT_EQ(error_of(request(fd)), Errno::io);
+    EXPECT_FALSE(std::filesystem::exists(path(".glusterfs/undo/" + fd->gfid().text())));
   });
 }
 
