@@ -68,17 +68,21 @@ Result<Void> Healer::confirm_locked(Call& call, const FdPtr& fd, ChildSet presen
   return evaluate_confirmations(answers);
 }
 
-/// `before` has the times that the replica keeps. Suspends.
+/// Adjacent blocks go into one write, so that the death of this client leaves no mixture of two
+/// versions. `before` has the times that the replica keeps. Suspends.
 Result<Void> Healer::rewrite_differing(Call& call, const FdPtr& fd, std::size_t child,
                                        const BlockVote& vote, const Lookup::Reply& before) {
   const auto rewrite = [&]() -> Result<Void> {
     for (std::size_t i = 0; i < vote.blocks.size(); ++i) {
-      if (!vote.blocks[i].differing.contains(child)) continue;
-      const Write op{.fd = fd,
-                     .offset = (vote.first + i) * bitrot::block_bytes,
-                     .data = Payload(IoBuf::copy_of(vote.blocks[i].content))};
-      if (vote.blocks[i].outvoted.contains(child))
-        TRY_VOID(group_.wind(child, call, bitrot::outvoting(fd->gfid(), vote.first + i)));
+      const std::uint64_t offset = (vote.first + i) * bitrot::block_bytes;
+      std::string run;
+      for (; i < vote.blocks.size() && vote.blocks[i].differing.contains(child); ++i) {
+        run += vote.blocks[i].content;
+        if (vote.blocks[i].outvoted.contains(child))
+          TRY_VOID(group_.wind(child, call, bitrot::outvoting(fd->gfid(), vote.first + i)));
+      }
+      if (run.empty()) continue;
+      const Write op{.fd = fd, .offset = offset, .data = Payload(IoBuf::copy_of(run))};
       TRY(const Write::Reply put, group_.wind(child, call, op));
       if (put.written != op.data.size()) return group_.raise(Errno::nospc);
     }
