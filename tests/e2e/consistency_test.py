@@ -555,18 +555,29 @@ def appends_keep_their_order_and_stay_whole(box, kind):
     def records(letter):
         return [letter * (MIB // 2 - 1 if number == 30 else 1000 + 77 * number) + b"\n" for number in range(60)]
 
-    def append(mount, letter):
-        with _opened(mount / "together", os.O_WRONLY | os.O_APPEND) as fd:
+    def append(mount, letter, flags):
+        with _opened(mount / "together", flags) as fd:
+            fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
             for record in records(letter):
                 os.write(fd, record)
 
-    _write(mounts[0] / "together", b"")
-    with ThreadPoolExecutor(2) as pool:
-        list(pool.map(append, mounts, (b"a", b"b")))
-    for mount in mounts:
-        found = _by_read(mount / "together").splitlines(keepends=True)
-        is_complete = sorted(found) == sorted(records(b"a") + records(b"b"))
-        assert is_complete, f"{len(found)} records, {sum(len(set(one)) > 2 for one in found)} of them torn"
+    # With O_RDWR alone, the writes go through the page cache, which splits them.
+    for flags in (os.O_WRONLY | os.O_APPEND, os.O_RDWR):
+        _write(mounts[0] / "together", b"")
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(append, mounts, (b"a", b"b"), (flags, flags)))
+        for mount in mounts:
+            found = _by_read(mount / "together").splitlines(keepends=True)
+            is_complete = sorted(found) == sorted(records(b"a") + records(b"b"))
+            assert is_complete, f"{len(found)} records, {sum(len(set(one)) > 2 for one in found)} of them torn"
+
+    # This write ends with a page, like the first part of a split one.
+    _write(mounts[0] / "short", b"x" * (mmap.PAGESIZE - 2))
+    with _opened(mounts[0] / "short", os.O_RDWR) as fd:
+        fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
+        os.write(fd, b"yz")
+        assert (mounts[0] / "short").stat().st_size == mmap.PAGESIZE
+    assert _by_read(mounts[1] / "short")[-3:] == b"xyz"
 
 
 # -- Attributes -----------------------------------------------------------------------------------

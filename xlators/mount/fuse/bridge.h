@@ -24,6 +24,7 @@
 #include "xlators/mount/fuse/cache/path_retries.h"
 #include "xlators/mount/fuse/cache/recent_parents.h"
 #include "xlators/mount/fuse/cache/shared_mappings.h"
+#include "xlators/mount/fuse/cache/split_appends.h"
 #include "xlators/mount/fuse/fuse_api.h"
 #include "xlators/mount/fuse/identity/credentials.h"
 #include "xlators/mount/fuse/implicit_opens.h"
@@ -61,7 +62,7 @@ struct Handle {
   Errno broken = Errno::ok;
   bool has_lost_writes = false;  ///< It is broken because a crash may have lost changes.
   bool awaits_brick = false;     ///< It is broken until its brick is back, see Reopener.
-  /// An error that the sync before a restart or graph switch has received for the application.
+  /// An error of writes that the bridge itself has learned of after their acknowledgement.
   Errno write_error = Errno::ok;
 
   /// The error of a request on a broken handle.
@@ -190,6 +191,7 @@ class Bridge {
   PathRetries retries_{*this};
   RecentParents parents_;
   DirectWrites direct_writes_;
+  SplitAppends split_appends_;
   MappedWrites mapped_writes_{*this};
   SharedMappings shared_mappings_{*this};
   ImplicitOpens implicit_opens_{*this};

@@ -11,7 +11,7 @@ fuse_bridge_lib = static_library('ashlar-fuse-bridge',
     'ops/xattr.cc',
     'restart/device.cc', 'restart/pause.cc', 'restart/recorder.cc', 'restart/reopen.cc', 'restart/stop_state.cc',
     'restart/table_file.cc', 'restart/takeover.cc', 'reopener.cc', 'handshake.cc', 'host_settings.cc', 'cache/shared_mappings.cc',
-    'brick_search.cc', 'ops/export.cc'),
+    'brick_search.cc', 'ops/export.cc', 'cache/split_appends.cc'),
   include_directories: root_inc, override_options: jumbo,
   dependencies: [core_dep, front_dep, fuse3_dep, dependency('libxxhash')])
 fuse_bridge_dep = declare_dependency(link_with: fuse_bridge_lib, include_directories: root_inc,

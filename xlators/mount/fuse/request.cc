@@ -59,6 +59,7 @@ Request::Request(fuse_req_t request)
   caller_.identify(context.pid);
   bridge_.retries_.request_began(thread_);
   join_graph();
+  bridge_.split_appends_.await_parts_before(received_.text());
 }
 
 Request::~Request() {

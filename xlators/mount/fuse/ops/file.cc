@@ -41,7 +41,7 @@ Result<Void> read(Request& request, fuse_ino_t id, std::size_t size, off_t offse
 }
 
 constexpr const char* earlier_write_failure =
-    "earlier writes failed during a restart of the client or a graph switch";
+    "earlier writes have failed; the client's log has the cause";
 
 /// Returns Handle::write_error, if the handle has one, and clears it. Writes go on failing.
 Result<Void> take_write_error(Bridge& bridge, const fuse_file_info& info) {
@@ -162,17 +162,14 @@ Result<Void> match_append_flag(Request& request, const fuse_file_info& info, Wri
   return Void{};
 }
 
-/// The payload refers to the buffer into which the request was read, so the data is not copied.
-Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const char* data,
-                   std::size_t size, off_t offset, fuse_file_info* info) {
+/// Returns the number of bytes that were written. Suspends.
+Result<std::size_t> write(Request& request, fuse_ino_t id, const IoBuf& bytes, std::uint64_t offset,
+                          const fuse_file_info* info) {
   if (info->lock_owner != 0) request.set_lock_owner(info->lock_owner);
   TRY(FdPtr fd, request.fd(info));
   TRY_VOID(request.drop_setid(id));
-  const auto start =
-      static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data());
-  const IoBuf bytes = received.slice(start, size);
   Write op{.fd = std::move(fd),
-           .offset = static_cast<std::uint64_t>(offset),
+           .offset = offset,
            .flag = static_cast<std::uint32_t>(info->flags),
            .data = Payload(bytes)};
   TRY_VOID(match_append_flag(request, *info, op));
@@ -187,24 +184,81 @@ Result<Void> write(Request& request, fuse_ino_t id, const IoBuf& received, const
   TRY(Write::Reply reply,
       is_direct ? write_directly(request, id, op, bytes, *info) : request.send(op));
   // The kernel ignores the count of a write-back, and would mark all of its pages clean.
-  if (info->writepage && reply.written < size)
+  if (info->writepage && reply.written < bytes.size())
     return fail(
         Errno::io, "fuse",
         "a brick has written only some of the dirty pages; check its disk and its free space");
   if (info->writepage) TRY_VOID(flush_if_closed(request, *info));
   if (Node* node = request.bridge().nodes_.find(id)) {
-    node->stat.size = std::max(node->stat.size, static_cast<std::uint64_t>(offset) + reply.written);
+    node->stat.size = std::max(node->stat.size, offset + reply.written);
     request.bridge().recorder_.change_acknowledged(request.graph(), *node);
   }
-  request.with([&](fuse_req_t raw) { fuse_reply_write(raw, reply.written); });
-  return Void{};
+  return reply.written;
 }
 
-void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t size, off_t offset,
-                    fuse_file_info* info) {
+/// Writes the acknowledged `first` part of an append, followed by `rest`. Returns the bytes of
+/// `rest` that were written. Suspends.
+Result<std::size_t> write_joined(Request& request, const SplitAppends::Part& first,
+                                 std::string_view rest, std::uint64_t offset,
+                                 const fuse_file_info* info) {
+  const IoBuf joined = IoBuf::copy_of(std::string(first.data.text()).append(rest));
+  const Result<std::size_t> written = write(request, first.node, joined, offset, info);
+  if (written && *written >= first.data.size()) return *written - first.data.size();
+  const Error error =
+      written ? Error(Errno::nospc, "fuse", "the write was short") : written.error();
+  Bridge& bridge = request.bridge();
+  bridge.log_.warning("an append that was acknowledged has failed: {}", describe(error));
+  Handle& handle = *bridge.find_handle(first.handle);  // its release waits for the part
+  handle.write_error = error.code;
+  if (handle.fd) front::fail_writes(*handle.fd, error);
+  bridge.recorder_.handle_changed(handle);
+  return std::unexpected(error);
+}
+
+/// Whether a write is an append through the page cache. See SplitAppends.
+bool appends_through_pages(Request& request, const fuse_file_info& info) {
+  const Handle* handle = request.bridge().find_handle(info.fh);
+  return !info.writepage && (flags_for_bricks(request.options(), info.flags) & O_APPEND) != 0 &&
+         !is_direct_mount(request) && handle && !handle->writes_directly;
+}
+
+/// Acknowledges a write that may be the first part of an append, and sends it unless the remainder
+/// arrives. Returns false, without a reply, if writes already fail. Suspends.
+bool defer_append(Request& request, fuse_ino_t id, const IoBuf& bytes, std::uint64_t offset,
+                  const fuse_file_info* info) {
+  Bridge& bridge = request.bridge();
+  const Handle& handle = *bridge.find_handle(info->fh);
+  if (handle.broken != Errno::ok || front::has_lost_writes(*handle.fd)) return false;
+  const auto part =
+      std::make_shared<SplitAppends::Part>(bridge.split_appends_, id, info->fh, bytes);
+  if (Node* node = bridge.nodes_.find(id))
+    bridge.recorder_.change_acknowledged(request.graph(), *node);
+  request.with([&](fuse_req_t raw) { fuse_reply_write(raw, bytes.size()); });
+  if (!bridge.split_appends_.await_remainder(*part, bridge.lane_.now()))
+    (void)write_joined(request, *part, {}, offset, info);  // the handle keeps the error
+  return true;
+}
+
+/// The payload refers to the buffer into which the request was read, so the data is not copied.
+void write_received(fuse_req_t raw, fuse_ino_t id, const char* data, std::size_t size,
+                    off_t position, fuse_file_info* info) {
   Request request(raw);
-  const Result<Void> outcome = write(request, id, request.received(), data, size, offset, info);
-  if (outcome) return;
+  const IoBuf& received = request.received();
+  const IoBuf bytes = received.slice(
+      static_cast<std::size_t>(reinterpret_cast<const std::byte*>(data) - received.data()), size);
+  const auto offset = static_cast<std::uint64_t>(position);
+  std::shared_ptr<SplitAppends::Part> first;
+  if (appends_through_pages(request, *info)) {
+    first = request.bridge().split_appends_.take(info->fh);
+    if (!first && SplitAppends::may_be_continued(offset, size) &&
+        defer_append(request, id, bytes, offset, info))
+      return;
+  }
+  const Result<std::size_t> outcome =
+      first ? write_joined(request, *first, bytes.text(),
+                           offset - std::min<std::uint64_t>(offset, first->data.size()), info)
+            : write(request, id, bytes, offset, info);
+  if (outcome) return request.with([&](fuse_req_t reply) { fuse_reply_write(reply, *outcome); });
   // A client that takes the mount over after a crash must know of the loss too.
   if (const Handle* handle = request.bridge().find_handle(info->fh);
       handle && front::has_lost_writes(*handle->fd))

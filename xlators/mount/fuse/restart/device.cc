@@ -15,15 +15,6 @@ namespace {
 constexpr std::int32_t notify_resend = 7;
 constexpr std::uint64_t unique_resent = std::uint64_t{1} << 63;
 
-/// Returns the structure at `offset`. Members beyond the end of `bytes` are 0.
-template <class T>
-T structure_at(std::string_view bytes, std::size_t offset) {
-  T value{};
-  if (offset < bytes.size())
-    std::memcpy(&value, bytes.data() + offset, std::min(sizeof value, bytes.size() - offset));
-  return value;
-}
-
 /// The same requests as protocol/client does not resend without a check
 /// (docs/internals/reconnect.md).
 bool is_repeatable(std::string_view request) {

@@ -1,14 +1,26 @@
 // What a restart needs of /dev/fuse and libfuse does not offer.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstring>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "core/storage/files.h"
 #include "xlators/mount/fuse/restart/inheritance.h"
 
 namespace ashlar::fuse {
+
+/// Returns the structure at `offset`. Members beyond the end of `bytes` are 0.
+template <class T>
+T structure_at(std::string_view bytes, std::size_t offset) {
+  T value{};
+  if (offset < bytes.size())
+    std::memcpy(&value, bytes.data() + offset, std::min(sizeof value, bytes.size() - offset));
+  return value;
+}
 
 /// Opens the connection of `device` again. When the last descriptor of an open file closes, the
 /// kernel fails the requests that were read from it and not answered. Those of others are kept.
