@@ -220,6 +220,7 @@ void Operator::finish() {
         (has_classes ? crawl_whole(Volume::User::class_run) : rebalance()))
       return;
     this_fiber::sleep_for(10s);
+    if (attempt >= attempts_max / 2) cluster_.rot.restore_lost_bytes(cluster_);
   }
   cluster_.trace().wrong("files do not come to where they belong: {}", last_status_);
 }

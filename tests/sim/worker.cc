@@ -264,6 +264,8 @@ bool Worker::has_lost_lock(const Gfid& gfid, Errno code) const {
   // The loss of any lock also ends the client's other descriptors. A close has released its own.
   const auto has_lost = [&](const Opened& file) {
     if (file.gfid != gfid || file.had_lock) return file.gfid == gfid;
+    // The descriptor keeps this verdict in later graphs.
+    if (file.fd() ? front::has_lost_writes(*file.fd()) : file.had_lost_writes) return true;
     return LockGuard::predates_loss(
         *(file.fd() ? file.fd() : FdPtr(new Fd(session_->graph().inodes().root(), 0))));
   };

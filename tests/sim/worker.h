@@ -36,6 +36,7 @@ class Worker {
     bool is_locked = false;  ///< It has, or may have, the lock.
     bool had_lock = false;
     bool has_late_writes = false;  ///< Buffered after another owner had got its lock.
+    bool had_lost_writes = false;  ///< Its writes were failing when it was closed.
     const FdPtr& fd() const { return open->fd; }
     bool appends() const { return is_appending; }
   };

@@ -271,6 +271,7 @@ void Worker::adopt(FdPtr fd, const std::string& path) {
 
 void Worker::close(Opened& file) {
   cluster_.lock_model.releasing(*file.open);
+  file.had_lost_writes = file.fd() && front::has_lost_writes(*file.fd());
   note_flush(file, session_->close(*file.open), "close " + file.what);
   cluster_.lock_model.released(*file.open);
 }
