@@ -62,6 +62,10 @@ foreach layout, mark : {'replica3': 'a scrub repairs changed bytes', 'disperse3+
   test('cluster-sim-rot-' + layout.split('+')[0], cluster_sim, timeout: 300,
     args: ['--volume', layout + ',defaults,rot', '--seeds', '1-2', '--expect', mark])
 endforeach
+test('cluster-sim-killed-checksums', cluster_sim, timeout: 300,
+  args: ['--volume', 'distribute2,bitrot,mid-fop', '--seeds', '27-30',
+    '--expect', 'brick: a start completes the checksums of an interrupted change',
+    '--expect', 'brick: a start restores the checksums of a file that was being renamed'])
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,
   args: ['--volume', 'replica3+outages,kills,full,user-xattrs', '--seeds', '1-2', '--expect', 'a gfid is stored in the user form'])
 test('cluster-sim-busy-names', cluster_sim, timeout: 300,

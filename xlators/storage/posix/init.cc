@@ -173,8 +173,6 @@ void Posix::flush_loop() {
   while (!this_fiber::stopping()) {
     this_fiber::sleep_for(seconds(MdataCache::flush_interval_s));
     flush_times();
-    if (brick_->checksums().has_changed.exchange(false))
-      offload([&] { brick_->checksums().store_idle_stamps(); }, Priority::low);
   }
 }
 

@@ -65,10 +65,11 @@ Result<std::unique_ptr<Brick>> Brick::open(BrickConfig config, const Log& log) {
   TRY_VOID(brick->prepare_landfill(log));
   TRY_VOID(brick->prepare_unlink(log));
   brick->begin_cache_epoch(log);
-  TRY_VOID(brick->open_checksums(log));
+  brick->checksums_ = std::make_unique<Checksums>(*brick, log);
   TRY_VOID(brick->own_root());
   brick->name_changes_ = std::make_unique<NameChanges>(*brick, log);
   brick->name_changes_->recover(brick->config_);
+  TRY_VOID(brick->open_checksums(log));
   if (const Errno opened = brick->changes_->open(brick->private_dir()); opened != Errno::ok)
     return brick->fail(opened, "cannot read " + brick->path() + "/.glusterfs/last-changes" +
                                    because(opened) +
@@ -280,11 +281,9 @@ Result<Void> Brick::prepare_unlink(const Log& log) {
 
 /// A brick whose checksums cannot be switched on runs without them, and its scrubber tries again.
 Result<Void> Brick::open_checksums(const Log& log) {
-  checksums_ = std::make_unique<Checksums>(*this, log);
-  Epochs& epochs = checksums_->epochs();
   const std::optional<std::uint32_t> generation = config_.checksum_generation;
-  if (generation && epochs.enable(*generation, cache_epoch_) == Errno::ok) return Void{};
-  if (const Errno code = epochs.disable(); code != Errno::ok)
+  if (generation && checksums_->enable(*generation) == Errno::ok) return Void{};
+  if (const Errno code = checksums_->epochs().disable(); code != Errno::ok)
     return fail(code, "cannot invalidate the checksums of " + path() + because(code) +
                           "; repair the file system or replace the brick");
   if (const Errno code = checksums_->remove_all(); code != Errno::ok)

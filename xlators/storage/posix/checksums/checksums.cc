@@ -12,6 +12,40 @@
 
 namespace ashlar::posix {
 
+/// While the brick runs, this finds no changes, because they are erased at its start.
+Errno Checksums::enable(std::uint32_t new_generation) {
+  const Result<std::vector<IntendedChange>> changes = running_changes_.open(brick_);
+  if (!changes) {
+    log_.warning("cannot read {}/.glusterfs/indices/data-changes: {}; check the disk",
+                 brick_.path(), describe(changes.error()));
+    if (const Errno emptied = running_changes_.replace(brick_); emptied != Errno::ok)
+      return emptied;
+  }
+  const Result<bool> was_killed =
+      epochs_.enable(new_generation, brick_.cache_epoch(), changes.has_value());
+  if (!was_killed) return was_killed.error().code;
+  if (*was_killed)
+    for (const IntendedChange& change : *changes) complete(change);
+  if (const Errno erased = running_changes_.erase_leftovers(); erased != Errno::ok)
+    log_.warning("cannot write {}/.glusterfs/indices/data-changes: {}; check the disk",
+                 brick_.path(), describe(erased));
+  return Errno::ok;
+}
+
+/// The file may have been deleted while it was open, or be gone.
+void Checksums::complete(const IntendedChange& change) {
+  const Gfid& gfid = change.header.gfid;
+  for (const Node& node : {brick_.handle(gfid), brick_.unlinked(gfid)}) {
+    struct stat st{};
+    const Errno found = node.stat(st);
+    if (found == Errno::noent || (found == Errno::ok && st.st_ino != change.header.ino)) continue;
+    const std::shared_ptr<FileChecksums> file = of(gfid, change.header.ino);
+    const Errno completed = found == Errno::ok ? file->complete(node, change) : found;
+    if (completed != Errno::ok) file->doubt_after(node, completed);
+    return;
+  }
+}
+
 /// An object that is in use stays, because it holds the file's locks. The caller destroys `evicted`
 /// after it has released the mutex, since that closes descriptors.
 void Checksums::evict_locked(Files::iterator file, Files& evicted) {
@@ -63,14 +97,6 @@ Errno Checksums::check_length(const Gfid& gfid, const Node& node, struct stat& s
   st.st_size = now.st_size;
   st.st_blocks = now.st_blocks;
   return restored;
-}
-
-void Checksums::store_idle_stamps() {
-  std::unique_lock lock(mutex_);
-  Files changed;
-  std::ranges::copy_if(files_, std::back_inserter(changed), &FileChecksums::awaits_idle_stamp);
-  lock.unlock();
-  for (const std::shared_ptr<FileChecksums>& file : changed) file->store_idle_stamp();
 }
 
 void Checksums::report_nameless(const Gfid& gfid) {

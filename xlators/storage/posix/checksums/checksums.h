@@ -13,6 +13,7 @@
 #include "xlators/storage/posix/backend/backend.h"
 #include "xlators/storage/posix/checksums/damage_list.h"
 #include "xlators/storage/posix/checksums/epochs.h"
+#include "xlators/storage/posix/checksums/running_changes.h"
 
 namespace ashlar::posix {
 
@@ -24,13 +25,18 @@ class Checksums {
   /// In .glusterfs. It holds the checksum files and the scrubber's state.
   static constexpr const char* directory = "checksums";
 
-  /// The arguments must outlive this object. Checksums are off until epochs().enable().
+  /// The arguments must outlive this object. Checksums are off until enable().
   Checksums(const Brick& brick, const Log& log)
       : brick_(brick), log_(log), epochs_(brick.unlink_dir()) {}
+
+  /// Switches the checksums on, and completes those of the changes that a kill has interrupted.
+  /// new_generation  see Epochs::enable()
+  Errno enable(std::uint32_t new_generation);
 
   const Brick& brick() const { return brick_; }
   const Log& log() const { return log_; }
   Epochs& epochs() { return epochs_; }
+  RunningChanges& running_changes() { return running_changes_; }
   DamageList& damage() { return damage_; }
   /// The blocks and files that the self-heal daemon is to compare with the other bricks.
   DamageList& unconfirmed() { return unconfirmed_; }
@@ -44,9 +50,6 @@ class Checksums {
   /// cost  1 syscall; none for a file that is in use, and while checksums are off
   /// errors  io: the length is wrong and cannot be restored · the file system's
   Errno check_length(const Gfid& gfid, const Node& node, struct stat& st);
-  /// Marks the files whose changes have ended, so that a kill casts no doubt on their checksums.
-  /// Call this some time after `has_changed` was set. cost  4 syscalls for each such file
-  void store_idle_stamps();
   /// Lists the file as damaged, because only its handle is left.
   void report_nameless(const Gfid& gfid);
   /// Takes the file off the damage list, as repaired, if it was nameless and has a name again.
@@ -79,7 +82,6 @@ class Checksums {
   /// The index of recent changes has a durable entry for each file that is overwritten. It is
   /// cleared before the index is given up.
   std::atomic<bool> has_index = false;
-  std::atomic<bool> has_changed = false;
   /// The files that have lost their checksums to an error, or could not get any.
   std::atomic<std::uint64_t> unprotected_files = 0;
   /// Called, on any thread, when a file gets its first bad block. Set it before the first fop.
@@ -90,11 +92,13 @@ class Checksums {
   static constexpr std::size_t cached_files_max = 1024;
   using Files = std::list<std::shared_ptr<FileChecksums>>;
   std::shared_ptr<FileChecksums> find_locked(const Gfid& gfid, ino_t ino);
+  void complete(const IntendedChange& change);
   void evict_locked(Files::iterator file, Files& evicted);
 
   const Brick& brick_;
   const Log& log_;
   Epochs epochs_;
+  RunningChanges running_changes_;
   std::vector<Gfid> reserved_;  ///< Guarded by mutex_.
   DamageList damage_, unconfirmed_;
   std::mutex mutex_;

@@ -16,10 +16,8 @@ namespace {
 
 constexpr std::size_t invalid_ranges_max = 16;
 /// A release discards a record of a later version, and so all checksums, before it changes a file.
-/// Version 1 does not maintain the lengths of files, version 2 knows no idle stamps, and
-/// version 3 knows only the long form of a file's record.
-constexpr int epoch_record_version = 4, epoch_record_version_with_idle = 3,
-              epoch_record_version_without_lengths = 1;
+/// Of the earlier versions, only the first line and the invalid ranges are used.
+constexpr int epoch_record_version = 5;
 
 }  // namespace
 
@@ -35,12 +33,10 @@ Epochs::Change::Change(Epochs& epochs) : counter_(&epochs.unchecked_changes_) {
   keeps_checksums_ = true;
 }
 
-void Epochs::Record::invalidate_recent(Idle idle) {
-  if (idle == Idle::invalid) decide_unsynced(Idle::invalid);
-  invalid.push_back({.first = epoch + 1 - unsynced_epochs, .last = epoch, .idle = idle});
+void Epochs::Record::invalidate_recent() {
+  invalid.push_back({.first = epoch + 1 - unsynced_epochs, .last = epoch});
   if (invalid.size() > invalid_ranges_max) {
     invalid[1].first = invalid[0].first;
-    invalid[1].idle = std::min(invalid[0].idle, invalid[1].idle);
     invalid.erase(invalid.begin());
   }
   skip_recent();
@@ -48,8 +44,7 @@ void Epochs::Record::invalidate_recent(Idle idle) {
 
 bool Epochs::Record::invalidates(Stamp stamp) const {
   return std::ranges::any_of(invalid, [&](const InvalidRange& range) {
-    return range.first <= stamp.epoch() && stamp.epoch() <= range.last &&
-           (!stamp.is_idle() || range.idle == Idle::invalid);
+    return range.first <= stamp.epoch && stamp.epoch <= range.last;
   });
 }
 
@@ -63,12 +58,6 @@ void Epochs::Record::invalidate_unlisted() {
   unlisted_before = 0;
 }
 
-/// The checksums that have survived a kill in the page cache have now been synced, or lost.
-void Epochs::Record::decide_unsynced(Idle outcome) {
-  for (InvalidRange& range : invalid)
-    if (range.idle == Idle::unsynced) range.idle = outcome;
-}
-
 std::optional<Epochs::Record> Epochs::read() const {
   const Result<std::string> text = read_sector(file_name, directory_);
   if (!text) return {};
@@ -77,22 +66,11 @@ std::optional<Epochs::Record> Epochs::read() const {
   int version = 0;
   std::size_t ranges = 0;
   words >> version >> record.generation >> record.epoch >> record.is_stopped >> ranges;
-  record.lacks_lengths = version == epoch_record_version_without_lengths;
-  if (version < epoch_record_version_without_lengths || version > epoch_record_version ||
-      ranges > invalid_ranges_max)
-    return {};
+  record.is_of_earlier_release = version < epoch_record_version;
+  if (version < 1 || version > epoch_record_version || ranges > invalid_ranges_max) return {};
   record.invalid.resize(ranges);
   for (InvalidRange& range : record.invalid) words >> range.first >> range.last;
-  if (version >= epoch_record_version_with_idle) {
-    words >> record.cache_hash;
-    for (InvalidRange& range : record.invalid) {
-      unsigned idle = 0;
-      words >> idle;
-      if (idle > static_cast<unsigned>(Idle::synced)) return {};
-      range.idle = static_cast<Idle>(idle);
-    }
-  }
-  if (version == epoch_record_version) words >> record.unlisted_before;
+  if (!record.is_of_earlier_release) words >> record.cache_hash >> record.unlisted_before;
   if (!words || record.generation == 0 || record.epoch < unsynced_epochs) return {};
   return record;
 }
@@ -105,10 +83,7 @@ Errno Epochs::commit(Record record) {
                                  record.epoch, record.is_stopped, record.invalid.size());
   for (const InvalidRange& range : record.invalid)
     text += fmt::format("{} {}\n", range.first, range.last);
-  text += std::to_string(record.cache_hash);
-  for (const InvalidRange& range : record.invalid)
-    text += fmt::format(" {}", static_cast<unsigned>(range.idle));
-  text += fmt::format(" {}", record.unlisted_before);
+  text += fmt::format("{} {}", record.cache_hash, record.unlisted_before);
   text.resize(disk_sector_bytes - 1, ' ');
   text += '\n';
   const Errno written = overwrite_sector(file_name, text, SyncPolicy::contents, directory_);
@@ -118,27 +93,27 @@ Errno Epochs::commit(Record record) {
   return Errno::ok;
 }
 
-Errno Epochs::enable(std::uint32_t new_generation, const std::string& cache_epoch) {
+Result<bool> Epochs::enable(std::uint32_t new_generation, const std::string& cache_epoch,
+                            bool knows_running_changes) {
   const std::lock_guard turn(transition_);
   const std::optional<Record> stored_record = read();
   Record record = stored_record.value_or(
       Record{.generation = std::max(new_generation, 1u), .epoch = unsynced_epochs});
   const bool was_stopped = std::exchange(record.is_stopped, false);
-  const bool lacks_lengths = std::exchange(record.lacks_lengths, false);
+  const bool is_upgraded = std::exchange(record.is_of_earlier_release, false);
   const std::size_t cache_hash = std::hash<std::string>{}(cache_epoch);
-  const bool has_same_cache = std::exchange(record.cache_hash, cache_hash) == cache_hash;
+  const bool has_same_cache =
+      std::exchange(record.cache_hash, cache_hash) == cache_hash && knows_running_changes;
   has_awaited_index_before_ = record.unlisted_before != 0;
   if (stored_record && !was_stopped && !has_same_cache) record.unlisted_before = record.epoch + 1;
-  if (was_stopped) {
-    record.decide_unsynced(Idle::synced);
+  if (was_stopped)
     record.skip_recent();
-  } else {
-    record.invalidate_recent(has_same_cache ? Idle::unsynced : Idle::invalid);
-  }
-  if (const Errno stored = commit(std::move(record)); stored != Errno::ok) return stored;
-  if (!was_stopped || lacks_lengths) has_invalidated_ = true;
+  else if (!has_same_cache)
+    record.invalidate_recent();
+  TRY_VOID(as_result(commit(std::move(record))));
+  if (!was_stopped || is_upgraded) has_invalidated_ = true;
   is_enabled_ = true;
-  return Errno::ok;
+  return !was_stopped && has_same_cache;
 }
 
 Errno Epochs::disable() {
@@ -160,9 +135,8 @@ Errno Epochs::advance(bool is_synced) {
   has_failed_sync_ = has_failed_sync_ || !is_synced;
   Record record = record_;
   if (has_failed_sync_) {
-    record.invalidate_recent(Idle::invalid);
+    record.invalidate_recent();
   } else if (changes_[(record.epoch - 1) % 2] == 0) {
-    record.decide_unsynced(Idle::synced);
     ++record.epoch;
   } else {
     return Errno::ok;  // the epoch lasts until the changes of the previous one have ended
@@ -192,13 +166,13 @@ Errno Epochs::copy_to(int directory) {
 
 Stamp Epochs::current() const {
   const std::lock_guard lock(mutex_);
-  return {.generation = record_.generation, .marked_epoch = record_.epoch};
+  return {.generation = record_.generation, .epoch = record_.epoch};
 }
 
 bool Epochs::is_valid(Stamp stamp) const {
   const std::lock_guard lock(mutex_);
-  return is_enabled_ && stamp.generation == record_.generation && stamp.epoch() <= record_.epoch &&
-         stamp.epoch() >= record_.unlisted_before && !record_.invalidates(stamp);
+  return is_enabled_ && stamp.generation == record_.generation && stamp.epoch <= record_.epoch &&
+         stamp.epoch >= record_.unlisted_before && !record_.invalidates(stamp);
 }
 
 bool Epochs::is_of_generation(Stamp stamp) const {
@@ -208,7 +182,7 @@ bool Epochs::is_of_generation(Stamp stamp) const {
 
 bool Epochs::precedes_crash(Stamp stamp) const {
   const std::lock_guard lock(mutex_);
-  return !record_.invalid.empty() && stamp.epoch() <= record_.invalid.back().last &&
+  return !record_.invalid.empty() && stamp.epoch <= record_.invalid.back().last &&
          !record_.invalidates(stamp);
 }
 

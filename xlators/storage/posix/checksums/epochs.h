@@ -1,4 +1,4 @@
-// Epochs decides which files still have valid checksums after an unclean stop.
+// Epochs decides which files still have valid checksums after a power loss.
 // docs/internals/checksums.md has the argument.
 #pragma once
 
@@ -18,21 +18,14 @@ namespace ashlar::posix {
 
 /// When a file or its checksums were last changed.
 struct Stamp {
-  /// May be set in `marked_epoch` while no change of the file is in progress.
-  /// A kill cannot separate such checksums from their data; only the loss of the page cache can.
-  static constexpr std::uint32_t idle_bit = 1u << 30;
-
   std::uint32_t generation = 0;  ///< Drawn when checksums are switched on; never 0.
-  std::uint32_t marked_epoch = 0;
-
-  std::uint32_t epoch() const { return marked_epoch & ~idle_bit; }
-  bool is_idle() const { return (marked_epoch & idle_bit) != 0; }
+  std::uint32_t epoch = 0;
 };
 
 /// An epoch is the time between two checkpoints of features/index. The data and the checksums of
-/// a file reach the disk separately, so an unclean stop invalidates the last three epochs.
+/// a file reach the disk separately, so a power loss invalidates the last three epochs.
 ///
-/// Any thread. The methods that return an Errno block, and change nothing if they fail.
+/// Any thread. The methods that can fail block, and change nothing if they do.
 class Epochs {
  public:
   /// In .glusterfs/unlink. GlusterFS and releases without checksums empty that directory when they
@@ -57,9 +50,12 @@ class Epochs {
   /// `directory` stays open.
   explicit Epochs(int directory) : directory_(directory) {}
 
-  /// Continues the generation that the file records, or else begins `new_generation`.
+  /// Continues the generation that the file records, or else begins `new_generation`. Returns
+  /// whether the previous process was killed and has left its changes in the page cache.
   /// cache_epoch  see Brick::cache_epoch()
-  Errno enable(std::uint32_t new_generation, const std::string& cache_epoch);
+  /// knows_running_changes  without them, a kill counts as a power loss
+  Result<bool> enable(std::uint32_t new_generation, const std::string& cache_epoch,
+                      bool knows_running_changes);
   /// Invalidates all checksums.
   Errno disable();
   /// Begins the next epoch after a checkpoint. If the sync has failed, it invalidates the last
@@ -89,20 +85,17 @@ class Epochs {
   bool has_awaited_index_before() const { return has_awaited_index_before_; }
   /// Without `is_complete`, the earlier stamps stay invalid.
   Errno end_awaiting_index(bool is_complete);
-  /// True once after checksums have become invalid, or if files may lack a recorded length.
+  /// True once after checksums have become invalid, or if files may lack checksums or a length.
   bool take_invalidation() { return has_invalidated_.exchange(false); }
 
  private:
-  /// What holds for the idle stamps in an invalid range. The values are stored.
-  enum class Idle : std::uint8_t { invalid = 0, unsynced = 1, synced = 2 };
   struct InvalidRange {
     std::uint32_t first = 0, last = 0;
-    Idle idle = Idle::invalid;
   };
   struct Record {
     std::uint32_t generation = 0, epoch = 0;
     bool is_stopped = false;
-    bool lacks_lengths = false;  ///< It was written by a release that records no lengths.
+    bool is_of_earlier_release = false;
     std::size_t cache_hash = 0;  ///< Of the writer's cache epoch; 0 if that is unknown.
     std::vector<InvalidRange> invalid = {};
     std::uint32_t unlisted_before = 0;  ///< See awaits_index(). 0 otherwise.
@@ -110,8 +103,7 @@ class Epochs {
     void invalidate_unlisted();
     /// Moves on so far that no existing stamp is recent any more.
     void skip_recent() { epoch += unsynced_epochs + 1; }
-    void invalidate_recent(Idle idle);
-    void decide_unsynced(Idle outcome);
+    void invalidate_recent();
   };
   /// The current epoch and the two before it can have changes that are not on the disk.
   static constexpr std::uint32_t unsynced_epochs = 3;

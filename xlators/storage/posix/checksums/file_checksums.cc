@@ -23,8 +23,6 @@ namespace {
 using block_checksums::blocks_in_xattr;
 using block_checksums::write_sums;
 
-/// Ashlar and GlusterFS both hide names of this pattern from clients, heal and rebalance.
-constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
 /// Of GlusterFS's bitrot detection.
 constexpr const char* bad_file_xattr = "trusted.bit-rot.bad-file";
 constexpr const char* signature_xattr = "trusted.bit-rot.signature";
@@ -58,7 +56,9 @@ Errno remove_bad_file_mark(const Brick& brick, const Gfid& gfid, const Node& nod
 
 }  // namespace
 
+/// The first blocks share a record, so that a kill can interrupt only one change of them.
 FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
+  if (blocks.first < blocks_in_xattr) blocks = {0, std::max(blocks.end, blocks_in_xattr)};
   std::unique_lock lock(file_.locks_mutex_);
   place_ = file_.locks_.insert(file_.locks_.end(), blocks);
   file_.unlocked_.wait(lock, [&] {
@@ -70,7 +70,7 @@ FileChecksums::Lock::Lock(FileChecksums& file, Blocks blocks) : file_(file) {
 FileChecksums::Lock::~Lock() {
   invariant(!is_changing_ || file_.changes_ > 0, "a change of checksums is counted until it ends");
   if (is_changing_) --file_.changes_;
-  if (is_changing_ && file_.awaits_idle_stamp_) file_.owner_.has_changed = true;
+  entry_.reset();
   const std::lock_guard lock(file_.locks_mutex_);
   file_.locks_.erase(place_);
   file_.unlocked_.notify_all();
@@ -230,19 +230,19 @@ bool FileChecksums::may_rely_on_index() const {
 }
 
 /// An overwritten block can reach the disk before any xattr does. So the disk must already have a
-/// stamp that an unclean stop would invalidate. The checkpoints ensure that for a file that is
+/// stamp that a power loss would invalidate. The checkpoints ensure that for a file that is
 /// changed in every epoch. For any other file, its entry in the index of recent changes stands in
 /// for the stamp, or else it waits for the journal here.
 Errno FileChecksums::update_stamp(const Node& node, bool changes_data) {
   const Epochs& epochs = owner_.epochs();
   for (;;) {
     const Stamp now = epochs.current(), old = record_.stamp;
-    if (old.marked_epoch == now.marked_epoch || !epochs.is_of_generation(old)) return Errno::ok;
+    if (old.epoch == now.epoch || !epochs.is_of_generation(old)) return Errno::ok;
     const bool was_valid = epochs.is_valid(old);
     if (!was_valid) enter_doubt();
     record_.stamp = now;
     Errno outcome = store(node);
-    const bool needs_commit = was_valid && old.epoch() + 1 < epochs.current().epoch();
+    const bool needs_commit = was_valid && old.epoch + 1 < epochs.current().epoch;
     // An fsync of the file would take the report of a write-back error away from its writer.
     if (outcome == Errno::ok && needs_commit && !(changes_data && may_rely_on_index()))
       outcome = owner_.brick().commit_metadata();
@@ -256,7 +256,7 @@ Result<std::optional<std::uint64_t>> FileChecksums::begin_change(const Node& nod
                                                                  ChangeKind kind) {
   const std::lock_guard guard(mutex_);
   const bool is_alone = changes_++ == 0 && !owner_.epochs().has_unchecked_changes();
-  awaits_idle_stamp_ = lock.is_changing_ = true;
+  lock.is_changing_ = true;
   struct stat st{};
   st.st_size = std::numeric_limits<off_t>::max();
   if (kind.needs_size) {
@@ -355,39 +355,14 @@ Errno FileChecksums::store_sums(const Node& node, std::uint64_t first,
   return outcome == Errno::ok && (is_record_changed || !is_stored_) ? store(node) : outcome;
 }
 
-/// The next change removes the mark in begin_change, before it touches the data. Returns whether
-/// the stamp has changed.
-bool FileChecksums::mark_idle(std::uint32_t own_changes) {
-  if (changes_ > own_changes) return false;
-  awaits_idle_stamp_ = false;
-  if (!is_loaded_ || record_.stamp.is_idle() || covered_blocks() != Blocks::infinity) return false;
-  record_.stamp.marked_epoch |= Stamp::idle_bit;
-  is_stored_ = false;
-  return true;
-}
-
-/// After an error the stamp stays as it is, which only makes the brick more cautious after a kill.
-void FileChecksums::store_idle_stamp() {
-  const std::lock_guard lock(mutex_);
-  if (!mark_idle(0)) return;
-  Node file = owner_.brick().handle(gfid_);
-  struct stat st{};
-  // The handle may lead to another file by now.
-  if (file.open_for_xattrs() != Errno::ok || file.stat(st) != Errno::ok || st.st_ino != ino_ ||
-      store(file) != Errno::ok)
-    record_.stamp.marked_epoch &= ~Stamp::idle_bit;
-}
-
-void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums, bool ends_change) {
+void FileChecksums::put(const Node& node, std::uint64_t first, const Sums& sums) {
   std::unique_lock lock(mutex_);
   const auto covered =
       std::span(sums).first(Blocks{first, std::min(first + sums.size(), known_blocks())}.count());
   if (covered.empty()) return;
   const bool has_tail = record_.tail_block().value_or(Blocks::infinity) < first + sums.size();
-  if (first < blocks_in_xattr || has_tail || !file_ || !is_stored_) {
-    if (ends_change) mark_idle(1);  // the xattr is written last
+  if (first < blocks_in_xattr || has_tail || !file_ || !is_stored_)
     return discard_after(node, store_sums(node, first, covered, false));
-  }
   // The record stays as it is, so changes of other blocks need not wait for this write.
   const SharedFd file = file_;
   lock.unlock();
@@ -443,8 +418,6 @@ void FileChecksums::extend(const Node& node, const Sums& sums, const Sums& hints
     record_.length_plus_one = *length + 1;
     record_.has_hints = false;
     record_.tail_sum = sums.empty() ? std::nullopt : std::optional(sums.back());
-    // The xattr is written after the checksum file.
-    record_.stamp.marked_epoch |= Stamp::idle_bit;
   }
   if (outcome == Errno::ok) outcome = has_them ? store(node) : store_sums(node, first, sums, true);
   discard_after(node, outcome);
@@ -488,7 +461,7 @@ void FileChecksums::report_bad(Blocks blocks, BlockFault fault) const {
 void FileChecksums::report_mismatch(Blocks blocks) {
   std::unique_lock lock(mutex_);
   const bool is_synced =
-      covered_blocks() > 0 && record_.stamp.epoch() + 2 < owner_.epochs().current().epoch();
+      covered_blocks() > 0 && record_.stamp.epoch + 2 < owner_.epochs().current().epoch;
   lock.unlock();
   report_bad(blocks, is_synced ? BlockFault::corrupt : BlockFault::suspect);
 }

@@ -12,11 +12,12 @@
 #include "protocol/block_checksums.h"
 #include "xlators/storage/posix/checksums/checksums.h"
 #include "xlators/storage/posix/checksums/record.h"
+#include "xlators/storage/posix/checksums/running_changes.h"
 
 namespace ashlar::posix {
 
 /// The checksums cover a prefix of the file: all of it, except while the scrubber computes them.
-/// After a crash they are in doubt: they cover nothing, but remain as hints. A block that matches
+/// After a power loss they are in doubt: they cover nothing, but remain as hints. A block that matches
 /// its hint is good, and any other is unconfirmed.
 /// If they cannot be read or stored, the file loses them and stays usable.
 ///
@@ -44,6 +45,7 @@ class FileChecksums {
     FileChecksums& file_;
     std::list<Blocks>::iterator place_;
     bool is_changing_ = false;
+    std::optional<RunningChanges::Entry> entry_;
   };
 
   FileChecksums(Checksums& owner, const Gfid& gfid, ino_t ino)
@@ -76,11 +78,7 @@ class FileChecksums {
   /// As begin_change, for the scrubber, which has locked the whole file. Returns as covered().
   Result<std::uint64_t> begin_renewal(const Node& node);
   /// Stores checksums from the block `first` on, as far as the file has checksums or hints.
-  /// ends_change  nothing else remains of the change, so that the stamp may become idle
-  void put(const Node& node, std::uint64_t first, const Sums& sums, bool ends_change = false);
-  /// Marks the stamp as idle unless a change is in progress.
-  void store_idle_stamp();
-  bool awaits_idle_stamp() const { return awaits_idle_stamp_; }
+  void put(const Node& node, std::uint64_t first, const Sums& sums);
   /// As put, for blocks of zeros.
   void clear(const Node& node, Blocks blocks);
   /// Appends checksums to the covered prefix. `length` is given if they reach the end of the file.
@@ -93,6 +91,19 @@ class FileChecksums {
   /// Records the length after a truncation, or else that the file has at least this length. The
   /// next put() or clear() stores it.
   void set_length(std::uint64_t length, bool is_truncation);
+
+  // file_intent.cc
+  /// Call this after begin_change, and before the data changes. The change stays listed for as
+  /// long as `lock` exists. This fills in the file and its first checksums.
+  /// cost  as RunningChanges::Entry
+  void announce(const Node& node, Lock& lock, IntendedChange& change);
+  /// Calls `rename` while the xattr is removed. A rename briefly needs two back references. Beside
+  /// the checksums they would leave an inode of 512 bytes, and XFS flushes its journal before it
+  /// reuses their block. cost  5 syscalls
+  void make_room_for(const Node& node, const std::function<void()>& rename);
+  /// Brings the checksums and the length up to date with as much as a killed brick has done of the
+  /// change.
+  Errno complete(const Node& node, const IntendedChange& change);
 
   // file_doubt.cc
   /// Makes hints of the checksums. The caller has locked the whole file, and commits the journal.
@@ -153,7 +164,6 @@ class FileChecksums {
   std::uint64_t covered_blocks() const;
   std::uint64_t known_blocks() const;
   void enter_doubt();
-  bool mark_idle(std::uint32_t own_changes);
   bool may_rely_on_index() const;
   void restart(bool is_complete);
   Errno update_stamp(const Node& node, bool changes_data);
@@ -173,7 +183,6 @@ class FileChecksums {
   std::list<Blocks> locks_;
   std::mutex mutex_;  ///< Protects the rest.
   std::atomic<std::uint32_t> changes_ = 0;
-  std::atomic<bool> awaits_idle_stamp_ = false;
   bool is_loaded_ = false, may_be_signed_ = true;
   bool is_stored_ = false;  ///< The xattr has the current stamp and length.
   /// The record has no length, but there are no checksums beyond the end of the file.

@@ -10,12 +10,12 @@ namespace ashlar::posix {
 namespace {
 
 /// The two highest bits of the stored epoch tell the forms apart. The long form with a length has
-/// the highest, and may have Stamp::idle_bit. The short form has only the second highest.
+/// the highest, and may have both. The short form has only the second highest.
 constexpr std::uint32_t long_form_with_length = 1u << 31, short_form = 1u << 30;
 
 namespace record_flags {
-constexpr std::uint8_t idle = 1, has_file = 2, unconfirmed = 4, has_hints = 8, partial = 16,
-                       has_tail = 32, folded = 64, all_sums = 128;
+constexpr std::uint8_t has_file = 2, unconfirmed = 4, has_hints = 8, partial = 16, has_tail = 32,
+                       folded = 64, all_sums = 128;
 }
 
 /// Reads numbers in the host's byte order. The bytes beyond the end are zeros.
@@ -39,9 +39,9 @@ void append_raw(std::string& bytes, const auto& value) {
 }
 
 void decode_long_form(RecordReader& in, ChecksumRecord& record) {
-  if ((record.stamp.marked_epoch & long_form_with_length) != 0)
+  if ((record.stamp.epoch & long_form_with_length) != 0)
     record.length_plus_one = in.take<std::uint64_t>();
-  record.stamp.marked_epoch &= ~long_form_with_length;
+  record.stamp.epoch &= ~(long_form_with_length | short_form);
   record.sums = in.take<HeadSums>();
   record.has_file = in.take<std::uint64_t>() != 0;
   record.renewed_up_to = in.take<std::uint64_t>();
@@ -51,8 +51,7 @@ void decode_short_form(RecordReader& in, ChecksumRecord& record) {
   const auto has = [flags = in.take<std::uint8_t>()](std::uint8_t flag) {
     return (flags & flag) != 0;
   };
-  record.stamp.marked_epoch &= ~short_form;
-  if (has(record_flags::idle)) record.stamp.marked_epoch |= Stamp::idle_bit;
+  record.stamp.epoch &= ~short_form;
   record.has_file = has(record_flags::has_file);
   record.is_confirmed = !has(record_flags::unconfirmed);
   record.has_hints = has(record_flags::has_hints);
@@ -95,7 +94,7 @@ std::optional<std::uint64_t> ChecksumRecord::tail_block() const {
 ChecksumRecord ChecksumRecord::decode(std::string_view bytes) {
   RecordReader in(bytes);
   ChecksumRecord record{.stamp = in.take<Stamp>()};
-  if ((record.stamp.marked_epoch & (long_form_with_length | short_form)) == short_form)
+  if ((record.stamp.epoch & (long_form_with_length | short_form)) == short_form)
     decode_short_form(in, record);
   else
     decode_long_form(in, record);
@@ -108,8 +107,7 @@ std::string ChecksumRecord::encode(bool may_fold) const {
   const bool is_folded = folded || (may_fold && !stays_unfolded && !has_one_sum);
   const bool has_all_sums = !is_folded && !has_one_sum, has_tail = tail_sum && tail_block();
   std::uint8_t flags = 0;
-  for (const auto& [is_set, flag] : {std::pair(stamp.is_idle(), record_flags::idle),
-                                     {has_file, record_flags::has_file},
+  for (const auto& [is_set, flag] : {std::pair(has_file, record_flags::has_file),
                                      {!is_confirmed, record_flags::unconfirmed},
                                      {has_hints, record_flags::has_hints},
                                      {renewed_up_to != 0, record_flags::partial},
@@ -118,7 +116,7 @@ std::string ChecksumRecord::encode(bool may_fold) const {
                                      {has_all_sums, record_flags::all_sums}})
     if (is_set) flags |= flag;
   std::string bytes;
-  append_raw(bytes, Stamp{stamp.generation, stamp.epoch() | short_form});
+  append_raw(bytes, Stamp{stamp.generation, stamp.epoch | short_form});
   append_raw(bytes, flags);
   if (has_all_sums)
     append_raw(bytes, sums);

@@ -13,6 +13,8 @@
 
 namespace ashlar::posix {
 
+/// Ashlar and GlusterFS both hide names of this pattern from clients, heal and rebalance.
+inline constexpr const char* checksums_xattr = "trusted.glusterfs.sums.stime";
 inline constexpr std::size_t sum_bytes = sizeof(std::uint32_t);
 
 using HeadSums = std::array<std::uint32_t, block_checksums::blocks_in_xattr>;
@@ -23,6 +25,7 @@ struct FoldedSums {
   std::uint32_t parity = 0;  ///< The exclusive or of the checksums.
   std::uint32_t check = 0;   ///< Their CRC32C.
 
+  bool operator==(const FoldedSums&) const = default;
   static FoldedSums of(const HeadSums& sums);
   /// Returns the checksums that were folded, if `found` differs from them in at most one block.
   std::optional<HeadSums> unfold(const HeadSums& found) const;

@@ -187,7 +187,7 @@ void Scrubber::follow_option() {
   }
   const auto generation = static_cast<std::uint32_t>(lane_.random());
   const Errno outcome = offload([&] {
-    if (is_wanted) return checksums_.epochs().enable(generation, checksums_.brick().cache_epoch());
+    if (is_wanted) return checksums_.enable(generation);
     const Errno disabled = checksums_.epochs().disable();
     return disabled == Errno::ok ? checksums_.remove_all() : disabled;
   });

@@ -75,6 +75,8 @@ Result<std::uint64_t> DataFile::clone(const DataFile& source, std::uint64_t sour
   TRY(FileChecksums::Sums sums, from->get_for_clone(source.node_, read));
   TRY_VOID(to->begin_change(node_, locks.of_destination(), {}));
   if (from->awaits_confirmation(source.node_)) to->require_confirmation(node_);
+  IntendedChange intended;
+  to->announce(node_, locks.of_destination(), intended);
   const Result<std::uint64_t> copied = copy();
   std::uint64_t end = offset + size;
   if (copied != size) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <climits>
+#include <flat_map>
 #include <optional>
 #include <utility>
 
@@ -81,12 +82,21 @@ class PartialBlocks {
       const Result<Sums> stored = file.get(node_, {block, block + 1});
       if (!stored) return stored.error().code;
       if (stored->empty()) continue;
-      const std::optional<std::uint32_t> sum = reader_.sum_of(block);
-      if (!sum) return last_errno();
-      if (stored->front() != FileChecksums::missing_sum)
-        errors_.emplace_back(block, *sum ^ stored->front());
-      else if (file.has_peers())
-        unconfirmed_.push_back(block);
+      const IoBuf buffer = IoBuf::allocate(block_bytes);
+      const std::uint64_t begin = block * block_bytes;
+      const ssize_t got = reader_.read(buffer.bytes(), begin);
+      if (got < 0) return errno_of(got);
+      const std::span<std::byte> old = buffer.bytes().first(static_cast<std::size_t>(got));
+      const bool is_missing = stored->front() == FileChecksums::missing_sum;
+      Examined& found = examined_[block];
+      found.stays_unconfirmed = is_missing && file.has_peers();
+      if (!is_missing) found.error = block_checksums::of(old) ^ stored->front();
+      const auto place = [&](std::uint64_t at) {
+        return old.begin() +
+               static_cast<std::ptrdiff_t>(std::clamp(at, begin, begin + old.size()) - begin);
+      };
+      std::fill(place(offset_), place(offset_ + size), std::byte{0});
+      found.kept = block_checksums::of(old);
     }
     return Errno::ok;
   }
@@ -101,21 +111,31 @@ class PartialBlocks {
       partial.push_back(blocks.end - 1);
     return partial;
   }
-  /// Call this after the change. A block that cannot be read is unconfirmed.
-  std::uint32_t new_sum(std::uint64_t block) {
-    std::optional<std::uint32_t> sum = reader_.sum_of(block);
-    if (!sum || std::ranges::contains(unconfirmed_, block)) return FileChecksums::missing_sum;
-    for (const auto& [examined, error] : errors_)
-      if (examined == block) *sum ^= error;
-    return *sum;
+  /// Returns the checksum that the whole change gives the block. The checksum of two parts that do
+  /// not overlap is the exclusive or of theirs.
+  /// written  the checksum of the new bytes alone
+  std::uint32_t new_sum(std::uint64_t block, std::uint32_t written) {
+    const Examined& found = examined_[block];
+    return found.stays_unconfirmed ? FileChecksums::missing_sum
+                                   : found.kept ^ written ^ found.error;
+  }
+  /// The same after a write that has ended early. A block that cannot be read is unconfirmed.
+  std::uint32_t sum_after_short_write(std::uint64_t block) {
+    const std::optional<std::uint32_t> sum = reader_.sum_of(block);
+    return sum ? new_sum(block, *sum ^ examined_[block].kept) : FileChecksums::missing_sum;
   }
 
  private:
+  struct Examined {
+    std::uint32_t kept = 0;   ///< The checksum of the bytes that stay.
+    std::uint32_t error = 0;  ///< The difference between the old data and its checksum.
+    bool stays_unconfirmed = false;
+  };
+
   const Node& node_;
   BlockReader reader_;
-  std::vector<std::uint64_t> unconfirmed_;
   const std::uint64_t offset_, file_bytes_;
-  std::vector<std::pair<std::uint64_t, std::uint32_t>> errors_;
+  std::flat_map<std::uint64_t, Examined> examined_;
 };
 
 /// A change that was to extend the file to `length` has failed, possibly after a part of its work.
@@ -244,6 +264,23 @@ struct DataFile::Edit {
   std::uint64_t end() const { return std::max(offset + size, length_min); }
   /// The length of the file afterwards, unless it was longer and is not truncated.
   std::uint64_t length() const { return truncates ? offset : data != nullptr ? end() : length_min; }
+
+  /// Has the checksums of the new bytes alone, and none for the zeros beyond the end of the file.
+  IntendedChange intention(std::uint64_t file_bytes) const {
+    using Kind = IntendedChange::Kind;
+    IntendedChange change{
+        .kind = truncates ? Kind::truncation : Kind::write,
+        .header = {.gfid = {}, .first = offset / block_bytes, .length = length()}};
+    const std::uint64_t zeros = std::min(size, file_bytes - std::min(offset, file_bytes));
+    if (data != nullptr)
+      change.sums = sums_of_write(*data, offset, size);
+    else if (const Blocks zeroed = Blocks::of_bytes(offset, zeros);
+             zeroed.count() <= IntendedChange::sums_max)
+      change.sums.resize(zeroed.count());
+    else
+      change.kind = Kind::other;
+    return change;
+  }
 };
 
 /// `apply` returns minus errno, or for a write the number of bytes.
@@ -289,13 +326,21 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
       read != Errno::ok)
     return -static_cast<ssize_t>(read);
   // After a wait for the disk, the data would no longer be in the processor's cache.
-  Sums sums = edit.data != nullptr ? sums_of_write(*edit.data, edit.offset, edit.size) : Sums();
+  IntendedChange intended = edit.intention(*file_bytes);
+  const std::uint64_t first = intended.header.first;
+  for (const std::uint64_t block : partial.of(edit.size))
+    if (block - first < intended.sums.size())
+      intended.sums[block - first] = partial.new_sum(block, intended.sums[block - first]);
+  if (*file_bytes > 0 || edit.length() > 0) file.announce(node_, lock, intended);
+  Sums& sums = intended.sums;
   const ssize_t done = apply();
   if (done < 0 && !edit.truncates) record_partial_growth(file, node_, edit.length());
   if (done < 0 || (edit.data != nullptr && done == 0)) return done;
   if (edit.data != nullptr && std::cmp_not_equal(done, edit.size)) {
     edit.size = static_cast<std::uint64_t>(done);
     sums = sums_of_write(*edit.data, edit.offset, edit.size);
+    for (const std::uint64_t block : partial.of(edit.size))
+      sums[block - first] = partial.sum_after_short_write(block);
   }
   file.set_length(edit.length(), edit.truncates);
   const Blocks blocks = Blocks::of_bytes(edit.offset, edit.size);
@@ -303,16 +348,13 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
   if (edit.size == 0) return done;
   Blocks replaced = blocks;
   for (const std::uint64_t block : partial.of(edit.size)) {
-    if (edit.data != nullptr)
-      sums[block - blocks.first] = partial.new_sum(block);
-    else
-      file.put(node_, block, {partial.new_sum(block)});
+    if (edit.data == nullptr) file.put(node_, block, {partial.new_sum(block, 0)});
     if (block == blocks.first)
       ++replaced.first;
     else
       --replaced.end;
   }
-  file.put(node_, blocks.first, sums, true);
+  if (edit.data != nullptr) file.put(node_, blocks.first, sums);
   file.report_good(node_, replaced, edit.data != nullptr);
   return done;
 }

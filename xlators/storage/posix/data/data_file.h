@@ -62,7 +62,7 @@ class DataFile {
   Errno initialize() const;
   /// Writes all of it. Returns the bytes written, or minus errno when none were. As with write(2),
   /// an error after some bytes gives a short count, and the write of the rest reports the error.
-  /// cost  1 syscall for whole blocks of a file that had data; else 2, and 4 for each block that
+  /// cost  3 syscalls for whole blocks of a file that had data; else 4, and 2 for each block that
   ///       keeps some old data; 1 more if the file grows. See also FileChecksums::begin_change
   ssize_t write(std::vector<iovec> parts, std::uint64_t offset) const;
   /// As write. errors  those of write(2), also after some bytes

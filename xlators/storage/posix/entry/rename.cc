@@ -7,6 +7,7 @@
 #include "protocol/names/replace_condition.h"
 #include "protocol/recycle.h"
 #include "xlators/storage/posix/backend/back_refs.h"
+#include "xlators/storage/posix/checksums/file_checksums.h"
 #include "xlators/storage/posix/entry/entry.h"
 
 namespace ashlar::posix {
@@ -180,6 +181,22 @@ Errno rename_on_backend(const RenamePlan& plan) {
   return code;
 }
 
+/// Renames the object, and replaces its back reference.
+Errno move_name(const RenamePlan& plan) {
+  Errno moved = Errno::ok;
+  const auto move = [&] {
+    moved = rename_on_backend(plan);
+    if (moved == Errno::ok) remove_back_ref(plan, plan.from_parent, plan.op.from.name);
+  };
+  Checksums& checksums = plan.brick.checksums();
+  const Operand& file = plan.source;
+  if (plan.object && S_ISREG(file.st.st_mode) && checksums.epochs().is_enabled())
+    checksums.of(file.gfid, file.st.st_ino)->make_room_for(plan.brick.handle(file.gfid), move);
+  else
+    move();
+  return moved;
+}
+
 /// cost  a file onto a new name: 4 syscalls (rename, 2 xattrs, stat)
 Result<struct stat> execute_rename(RenamePlan& plan, std::string_view origin) {
   const bool is_same_file = plan.victim.exists && plan.victim.st.st_ino == plan.source.st.st_ino &&
@@ -188,9 +205,8 @@ Result<struct stat> execute_rename(RenamePlan& plan, std::string_view origin) {
   const NameChange change(plan.brick, {{plan.source.gfid, plan.to_parent, plan.op.to.name},
                                        {plan.source.gfid, plan.from_parent, plan.op.from.name},
                                        {plan.victim.gfid, plan.to_parent, plan.op.to.name}});
-  if (const Errno moved = rename_on_backend(plan); moved != Errno::ok) return fail(moved, origin);
+  if (const Errno moved = move_name(plan); moved != Errno::ok) return fail(moved, origin);
   count_in_new_parent(plan);
-  remove_back_ref(plan, plan.from_parent, plan.op.from.name);
   forget_victim(plan);
   if (plan.moves_directory()) {
     Result<Void> linked =

@@ -82,12 +82,16 @@ class ChecksumsTest : public PosixTest {
     std::filesystem::rename(path("epochs"), epochs);
   }
   static constexpr const char* record_name = "trusted.glusterfs.sums.stime";
-  bool is_idle(const char* file) const { return (xattr(path(file), record_name).at(8) & 1) != 0; }
-  /// Makes it seem that the kill has interrupted a change of the file.
-  void interrupt(const char* file) const {
-    std::string record = xattr(path(file), record_name);
-    record.at(8) = static_cast<char>(record.at(8) & ~1);
-    ASSERT_EQ(::setxattr(path(file).c_str(), record_name, record.data(), record.size(), 0), 0);
+  void lose_page_cache() const {
+    const std::string record = "another\nclean";
+    ASSERT_EQ(::setxattr(path(".glusterfs").c_str(), "trusted.ashlar.cache-epoch", record.data(),
+                         record.size(), 0),
+              0);
+  }
+  /// As serve_and_crash(), but the brick seems to have lost its power.
+  void serve_and_lose_power(BodyRef<> body) {
+    serve_and_crash(body);
+    lose_page_cache();
   }
   std::size_t checksum_files() const {
     std::size_t count = 0;
@@ -246,8 +250,8 @@ TEST_F(ChecksumsTest, ARollbackKeepsThemAndNeverSavesABadBlock) {
   });
 }
 
-TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
-  serve_and_crash([&] {
+TEST_F(ChecksumsTest, APowerLossInvalidatesOnlyTheLastThreeEpochs) {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     make("old", noise(100));
     const FdPtr rewritten = make("rewritten", noise(100));
@@ -256,28 +260,24 @@ TEST_F(ChecksumsTest, AnUncleanStopInvalidatesOnlyTheLastThreeEpochs) {
     checkpoints(2);
     write(rewritten, "x");
   });
-  for (const char* name : {"old", "recent", "rewritten"}) {
-    interrupt(name);
-    flip(name, 5);
-  }
+  for (const char* name : {"old", "recent", "rewritten"}) flip(name, 5);
   serve([&] {
+    await("renewing", 0);
     EXPECT_EQ(read_error(open("old"), 0), Errno::io);
     for (const char* name : {"recent", "rewritten"})
       EXPECT_EQ(read_error(open(name), 0), Errno::ok);
-    await("renewing", 0);
   });
   flip("recent", 5);
   serve([&] { EXPECT_EQ(read_error(open("recent"), 0), Errno::io); });
 }
 
-TEST_F(ChecksumsTest, AfterAKillOnlyTheBlocksThatDifferAreUnconfirmed) {
+TEST_F(ChecksumsTest, AfterAPowerLossOnlyTheBlocksThatDifferAreUnconfirmed) {
   options["ashlar.has-peers"] = "on";
   const std::string content = noise(20 * block);
-  serve_and_crash([&] {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     make("f", content);
   });
-  interrupt("f");
   for (const std::uint64_t changed : {3, 15}) flip("f", changed * block);
   const auto expect_unconfirmed = [&](const std::string& ranges) {
     const Read::Reply reply = must(Read{.fd = open("f"), .size = 20 * block});
@@ -322,11 +322,10 @@ TEST_F(ChecksumsTest, TheShortRecordLocatesOneBadBlockAndNeverMissesTwo) {
 
 TEST_F(ChecksumsTest, AnOverwrittenFileKeepsAHintForEachOfItsFirstBlocks) {
   options["ashlar.has-peers"] = "on";
-  serve_and_crash([&] {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     write(make("f", noise(8 * block)), "x", 100);
   });
-  interrupt("f");
   for (const std::uint64_t changed : {2, 5}) flip("f", changed * block);
   serve([&] {
     const Read::Reply reply = must(Read{.fd = open("f"), .size = 8 * block});
@@ -357,12 +356,6 @@ class ComputedChecksumsTest : public ChecksumsTest {
     options["ashlar.scrub-paused"] = "on";
     flip("f", 15 * block);
   }
-  void lose_page_cache() const {
-    const std::string record = "another\nclean";
-    ASSERT_EQ(::setxattr(path(".glusterfs").c_str(), "trusted.ashlar.cache-epoch", record.data(),
-                         record.size(), 0),
-              0);
-  }
   bool has_checksums() { return read_error(open("f"), 15 * block) == Errno::io; }
   /// A block that a read has listed would stay bad without checksums too.
   void expect_at_next_start(bool are_valid) {
@@ -386,27 +379,17 @@ TEST_F(ComputedChecksumsTest, AFailedCheckpointInvalidatesThem) {
   expect_at_next_start(false);
 }
 
-TEST_F(ComputedChecksumsTest, TheySurviveAPowerLossAfterACheckpoint) {
-  serve_and_crash([&] { checkpoints(1); });
+TEST_F(ComputedChecksumsTest, TheySurviveAPowerLossAfterThreeCheckpoints) {
+  serve_and_crash([&] { checkpoints(3); });
   lose_page_cache();
   expect_at_next_start(true);
 }
 
-TEST_F(ComputedChecksumsTest, AKillDuringAChangeInvalidatesThem) {
-  serve_and_crash([&] { write(open("f"), "x"); });
-  interrupt("f");
-  expect_at_next_start(false);
-}
-
-TEST_F(ChecksumsTest, AKillCastsNoDoubtOnAFileThatWasNotBeingChanged) {
+TEST_F(ChecksumsTest, AKillCastsNoDoubtOnChecksums) {
   serve_and_crash([&] {
     await("renewing", 0);
     make("new", noise(20 * block));
-    EXPECT_TRUE(is_idle("new"));
-    const FdPtr image = make("image", noise(20 * block));
-    must(Write{.fd = image, .offset = 12 * block, .data = Payload(IoBuf::copy_of(noise(block)))});
-    for (int tries = 0; tries < 200 && !is_idle("image"); ++tries)
-      this_fiber::sleep_for(std::chrono::milliseconds(50));
+    write(make("image", noise(20 * block)), noise(block), 12 * block);
   });
   for (const char* name : {"new", "image"}) flip(name, 15 * block);
   resize("new", 21 * block);
@@ -417,12 +400,48 @@ TEST_F(ChecksumsTest, AKillCastsNoDoubtOnAFileThatWasNotBeingChanged) {
   });
 }
 
+TEST_F(ChecksumsTest, ARenamedFileKeepsThem) {
+  serve([&] {
+    make("old", noise(2 * block));
+    const std::string record = xattr(path("old"), record_name);
+    must(Rename{.from = Loc::of(root(), "old"), .to = Loc::of(root(), "new")});
+    EXPECT_EQ(xattr(path("new"), record_name), record);
+  });
+}
+
+/// The kill comes after the data has changed, and before its checksums have.
+TEST_F(ChecksumsTest, AStartCompletesTheChecksumsOfAnInterruptedWrite) {
+  std::string content = noise(20 * block + 100);
+  Gfid gfid;
+  serve([&] { gfid = make("f", content)->gfid(); });
+  const std::string sums =
+      path(".glusterfs/checksums/" + gfid.text().substr(0, 2) + "/" + gfid.text());
+  for (const std::uint64_t offset : {block + 5, 7 * block, 18 * block + 9}) {
+    const std::string data = noise(4 * block), damaged = content.substr(15 * block, block);
+    std::string record;
+    serve_and_crash([&] {
+      write(open("f"), damaged, 15 * block);  // for a recent stamp
+      record = xattr(path("f"), record_name);
+      std::filesystem::copy_file(sums, path("sums"));
+      write(open("f"), data, offset);
+    });
+    content.replace(offset, data.size(), data);
+    ASSERT_EQ(::setxattr(path("f").c_str(), record_name, record.data(), record.size(), 0), 0);
+    std::filesystem::rename(path("sums"), sums);
+    flip("f", 15 * block);
+    serve([&] {
+      EXPECT_EQ(read_error(open("f"), 15 * block), Errno::io);
+      write(open("f"), damaged, 15 * block);
+      EXPECT_TRUE(read(open("f"), 0, 1 << 20) == content) << offset;
+    });
+  }
+}
+
 TEST_F(ChecksumsTest, ALostExtentIsNoHoleWhileTheChecksumsAreInDoubt) {
-  serve_and_crash([&] {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     make("f", noise(40 * block));
   });
-  interrupt("f");
   const Descriptor file(::open(path("f").c_str(), O_RDWR));
   ASSERT_EQ(
       ::fallocate(file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 16 * block, 16 * block),
@@ -435,13 +454,12 @@ TEST_F(ChecksumsTest, ALostExtentIsNoHoleWhileTheChecksumsAreInDoubt) {
 }
 
 TEST_F(ChecksumsTest, ARewrittenLastBlockIsGoodBeforeTheFileHasNewChecksums) {
-  serve_and_crash([&] {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     const FdPtr fd = make("f", noise(100));
     flip("f", 90);
     EXPECT_EQ(read_error(fd, 0), Errno::io);
   });
-  interrupt("f");
   options["ashlar.scrub-paused"] = "on";
   serve([&] {
     const FdPtr fd = open("f");
@@ -452,8 +470,8 @@ TEST_F(ChecksumsTest, ARewrittenLastBlockIsGoodBeforeTheFileHasNewChecksums) {
   });
 }
 
-TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAnUncleanStop) {
-  serve_and_crash([&] {
+TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAPowerLoss) {
+  serve_and_lose_power([&] {
     await("renewing", 0);
     const FdPtr fd = make("f", noise(20 * block));
     for (const std::uint64_t bad : {0, 15}) {

@@ -412,8 +412,8 @@ class ChecksumFaultTest : public PosixFaultTest {
     must(bitrot::request(bitrot::Request::start_scrub));
     await_scrubber();
   }
-  /// As serve(), but leaves the brick's records as a kill at the end of `body` would.
-  void serve_until_killed(BodyRef<> body) {
+  /// As serve(), but leaves the brick's records as a power loss at the end of `body` would.
+  void serve_until_power_loss(BodyRef<> body) {
     const std::array records{path(".glusterfs/unlink/checksum-epochs"),
                              path(".glusterfs/checksums/scrub")};
     std::array<std::stringstream, 2> saved;
@@ -424,11 +424,10 @@ class ChecksumFaultTest : public PosixFaultTest {
     });
     for (std::size_t i = 0; i < records.size(); ++i)
       std::ofstream(records.at(i)) << saved.at(i).str();
-    // The kill interrupts a change of "f", whose stamp is therefore not idle.
-    constexpr const char* name = "trusted.glusterfs.sums.stime";
-    std::string record = xattr(path("f"), name);
-    record.at(8) = static_cast<char>(record.at(8) & ~1);
-    ASSERT_EQ(::setxattr(path("f").c_str(), name, record.data(), record.size(), 0), 0);
+    const std::string other_cache = "another\nclean";
+    ASSERT_EQ(::setxattr(path(".glusterfs").c_str(), "trusted.ashlar.cache-epoch",
+                         other_cache.data(), other_cache.size(), 0),
+              0);
   }
   FdPtr reopen(const std::string& name) {
     return Fd::anonymous(inode_of(lookup(root(), name).stat), O_RDWR);
@@ -473,18 +472,11 @@ TEST_F(ChecksumFaultTest, SyncedDataIsReadableAfterAFailedSyncOfAFragment) {
 
 TEST_F(ChecksumFaultTest, AFailedReadDuringAPartialWriteLeavesTheBlockReadable) {
   serve([&] {
-    // The brick reads the block before the write, and again after it.
-    for (const int failing_read : {1, 2}) {
-      const FdPtr fd = make_synced("f" + std::to_string(failing_read));
-      faults.reads_until_failure = failing_read;
-      const Errno outcome =
-          error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))});
-      EXPECT_EQ(faults.reads_until_failure, 0);
-      EXPECT_EQ(outcome, failing_read == 1 ? Errno::io : Errno::ok);
-      std::string expected = synced;
-      if (outcome == Errno::ok) expected.replace(10, 3, "new");
-      EXPECT_TRUE(content_of(fd) == expected) << "read " << failing_read << " failed";
-    }
+    const FdPtr fd = make_synced("f");
+    faults.reads_until_failure = 1;
+    EXPECT_EQ(error_of(Write{.fd = fd, .offset = 10, .data = Payload(IoBuf::copy_of("new"))}),
+              Errno::io);
+    EXPECT_TRUE(content_of(fd) == synced);
   });
 }
 
@@ -511,7 +503,7 @@ TEST_F(ChecksumFaultTest, ABlockThatWasUnreadableOnceIsNotListedAsCorrupt) {
 }
 
 TEST_F(ChecksumFaultTest, ABlockThatIsUnreadableDuringARenewalRecoversAndGetsAChecksum) {
-  serve_until_killed([&] { make_synced("f"); });
+  serve_until_power_loss([&] { make_synced("f"); });
   faults.bad_sector = sector;
   serve([&] {
     const FdPtr fd = reopen("f");
@@ -542,7 +534,7 @@ TEST_F(ChecksumFaultTest, AnOverwriteNeedsNoRoomForALongerRecord) {
 }
 
 TEST_F(ChecksumFaultTest, APartialWriteGivesARecoveredBlockItsChecksum) {
-  serve_until_killed([&] { make_synced("f"); });
+  serve_until_power_loss([&] { make_synced("f"); });
   faults.bad_sector = sector;
   serve([&] {
     const FdPtr fd = reopen("f");
@@ -614,7 +606,7 @@ TEST_F(ChecksumFaultTest, ARewrittenBlockIsNotBadAgainAfterAKill) {
     corrupt("f", sector);
     EXPECT_EQ(error_at(fd, sector), Errno::io);
   });
-  serve_until_killed([&] {
+  serve_until_power_loss([&] {
     const FdPtr fd = reopen("f");
     await_scrubber();
     EXPECT_EQ(status("damaged_files"), 1);
