@@ -17,8 +17,8 @@
 namespace ashlar::posix {
 
 /// The checksums cover a prefix of the file: all of it, except while the scrubber computes them.
-/// After a power loss they are in doubt: they cover nothing, but remain as hints. A block that matches
-/// its hint is good, and any other is unconfirmed.
+/// After a power loss they are in doubt: they cover nothing, but remain as hints. A block that
+/// matches its hint is good, and any other is unconfirmed.
 /// If they cannot be read or stored, the file loses them and stays usable.
 ///
 /// Any thread. Everything may block. `node` is the file.

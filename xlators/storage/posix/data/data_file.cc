@@ -138,6 +138,18 @@ class PartialBlocks {
   std::flat_map<std::uint64_t, Examined> examined_;
 };
 
+/// Takes the blocks that a change has replaced off the damage list of a file without checksums.
+void report_replaced(const FileChecksums& file, const Node& node, std::uint64_t offset,
+                     std::uint64_t size, bool is_repair) {
+  const std::uint64_t end = offset + size;
+  struct stat st{};
+  const bool fills_last_block = size > 0 && end % block_bytes != 0 && node.stat(st) == Errno::ok &&
+                                end >= static_cast<std::uint64_t>(st.st_size);
+  file.report_good(
+      node, {Blocks::of_bytes(0, offset).end, end / block_bytes + (fills_last_block ? 1 : 0)},
+      is_repair);
+}
+
 /// A change that was to extend the file to `length` has failed, possibly after a part of its work.
 void record_partial_growth(FileChecksums& file, const Node& node, std::uint64_t length) {
   struct stat st{};
@@ -307,15 +319,7 @@ ssize_t DataFile::change(Edit edit, Apply apply) const {
     const ssize_t done = apply();
     if (done < 0 || is_append) return done;
     const std::uint64_t size = edit.data != nullptr ? static_cast<std::uint64_t>(done) : edit.size;
-    const std::uint64_t end = edit.offset + size;
-    struct stat st{};
-    const bool fills_last_block = size > 0 && end % block_bytes != 0 &&
-                                  node_.stat(st) == Errno::ok &&
-                                  end >= static_cast<std::uint64_t>(st.st_size);
-    file.report_good(
-        node_,
-        {Blocks::of_bytes(0, edit.offset).end, end / block_bytes + (fills_last_block ? 1 : 0)},
-        edit.data != nullptr);
+    report_replaced(file, node_, edit.offset, size, edit.data != nullptr);
     return done;
   }
   if (is_append) edit.offset = *file_bytes;
