@@ -12,6 +12,7 @@
 #include "core/process/daemon.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/container.h"
+#include "glusterd/heal/witnesses.h"
 #include "glusterd/health/health.h"
 #include "glusterd/health/report_metrics.h"
 #include "glusterd/monitor/monitor.h"
@@ -54,6 +55,10 @@ Glusterd::Glusterd(RealLane& lane, const Settings& settings)
           services_.portmap,
           [this](const std::string& path, std::uint16_t port) { record_port(path, port); },
           [this](const std::string& path) { return is_brick_starting(path); }),
+      witness_(settings.working_directory + "/pool/votes",
+               [this](const msg::WitnessRequest& request) {
+                 return admit_to_witness(services_.cluster.state(), request);
+               }),
       listener_(
           lane, services_.access, services_.hosts, transport_options(settings),
           settings.working_directory, remote_connections_max(),
@@ -127,6 +132,7 @@ Result<Void> Glusterd::bring_up() {
     log_.error("cannot regenerate the volfiles: {}; glusterd tries again at its next start",
                describe(upgraded.error()));
   services_.rebalances.load();
+  forget_votes_of_deleted_volumes();
   choose_log_time(settings_, services_.cluster.state());
   services_.cluster.on_change([this](const Change& change) {
     choose_log_time(settings_, services_.cluster.state());
@@ -151,10 +157,19 @@ Result<Void> Glusterd::bring_up() {
   return listen();
 }
 
+void Glusterd::forget_votes_of_deleted_volumes() {
+  std::set<std::string> ids;
+  for (const auto& [name, record] : services_.cluster.state().volumes)
+    ids.insert(record.volume.id.text());
+  if (const Result<Void> removed = offload([&] { return witness_.keep_only(ids); }); !removed)
+    log_.warning("cannot remove the votes of deleted volumes: {}", describe(removed.error()));
+}
+
 Result<Void> Glusterd::listen() {
   listener_.add(portmap_program_);
   listener_.add(services_.handshake);
   listener_.add(services_.reports);
+  listener_.add(witness_);
   TRY_VOID(listener_.listen(Endpoint::tcp(settings_.bind_address, settings_.listen_port)));
   // Remove the socket of a killed glusterd. Binding the TCP port above proved that none is running.
   offload_brief([&] { ::unlink(settings_.socket_path.c_str()); });

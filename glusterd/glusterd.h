@@ -7,6 +7,7 @@
 #include "glusterd/server/listener.h"
 #include "glusterd/server/provisioner_server.h"
 #include "glusterd/services/portmap_program.h"
+#include "rpc/witness/witness.h"
 
 namespace ashlar::glusterd {
 
@@ -26,6 +27,7 @@ class Glusterd {
  private:
   void wake_components();
   Result<Void> bring_up();
+  void forget_votes_of_deleted_volumes();
   Result<Void> listen();
   void forward_hooks();
   void listen_to_signals();
@@ -38,6 +40,7 @@ class Glusterd {
   const Log log_{"management"};
   Services services_{lane_, settings_};
   PortmapProgram portmap_program_;
+  Witness witness_;
   History history_{settings_.log_directory + "/cmd_history.log"};
   CliServer cli_{services_, history_};
   ProvisionerServer provisioners_{services_, cli_, history_};

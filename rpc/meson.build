@@ -9,7 +9,7 @@ rpc_lib = shared_library('ashlar-rpc',
   'transport/other_process.cc', 'transport/peer_user.cc', 'transport/pending_connections.cc', 'transport/sim.cc',
   'transport/local_ports.cc',
   'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc',
-  'transport/transport.cc',
+  'transport/transport.cc', 'witness/witness.cc',
   protocol_sources,
   override_options: simulated, cpp_args: simulated_args,
   dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)

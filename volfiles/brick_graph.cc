@@ -181,7 +181,6 @@ class BrickGraph {
       server.set("ashlar.partner-name", leaf_name(volume_, brick));
     }
     server.set("ashlar.pair-id", pair);
-    graph_.copy_if_set(server, "network.ping-timeout", "ashlar.partner-timeout");
   }
 
   // Names the bricks of a set that can gain replicas. A brick without replicas is such a set too.

@@ -12,7 +12,8 @@ Parsed parse_add_class_bricks(Session& session, const std::string& volume, Args 
 
 /// Asked before a volume gets two replicas and no arbiter.
 inline constexpr char replica_2_question[] =
-    "Replica 2 volumes are prone to split-brain. Use Arbiter or Replica 3 to avoid this. "
-    "See: " ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md.\nDo you still want to continue?\n";
+    "In a pool of only two nodes, a replica 2 volume waits while the server of its first brick has "
+    "no power. See: " ASHLAR_DOC_DIR
+    "docs/guide/two-replicas.md.\nDo you still want to continue?\n";
 
 }  // namespace ashlar::cli

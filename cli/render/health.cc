@@ -16,6 +16,7 @@
 #include "cli/render/fields.h"
 #include "cli/render/render.h"
 #include "core/text/units.h"
+#include "protocol/cluster/lead.h"
 
 namespace ashlar::cli {
 namespace {
@@ -140,6 +141,15 @@ std::string atomicity_lines(const Json& volume) {
   return lines;
 }
 
+/// All sets of a volume have the same one.
+std::string witness_line(const Json& volume) {
+  if (!volume.contains("sets")) return "";
+  for (const Json& set : list(volume, "sets"))
+    if (const Json server = set.value("only_witness", Json()); !server.is_null())
+      return lead::limit_of_two_nodes(text(volume, "name"), printable(as_text(server))) + '\n';
+  return "";
+}
+
 /// The release of the nodes that are online. During an upgrade, it counts the nodes of each one.
 std::string releases_in_use(const Json& report) {
   std::map<std::string, std::size_t> nodes;
@@ -259,7 +269,7 @@ std::string render_text_health(const Json& report, bool has_colors, bool is_deta
   for (const Json& volume : list(report, "volumes")) {
     volumes.push_back(volume_row(volume));
     tasks += task_lines(volume);
-    notes += atomicity_lines(volume);
+    notes += atomicity_lines(volume) + witness_line(volume);
   }
   for (const ProblemGroup& group : grouped_problems(list(report, "problems")))
     problems += group_lines(group, has_colors, is_detailed);

@@ -16,6 +16,7 @@
 #include "glusterd/heal/deleted_files.h"
 #include "glusterd/heal/giving_up.h"
 #include "glusterd/heal/partners.h"
+#include "glusterd/heal/witnesses.h"
 #include "glusterd/services/brick_directory.h"
 #include "glusterd/spares/safety.h"
 #include "glusterd/state/json_text.h"
@@ -151,7 +152,11 @@ Outcome<Json> add(Services& services, const Fields& fields) {
   TRY_VOID(start_new_bricks(services, after, fresh));
   if (is_raise && after.status == VolumeStatus::started) trigger_heal(services, after.name);
   services.hooks.after("add-brick", arguments);
-  return with_warning(warning_of_thin_arbiter(services, after, fresh), files.warning);
+  nlohmann::json reply = warning_of_thin_arbiter(services, after, fresh);
+  if (std::string note = note_on_witness(services.cluster.state(), after);
+      is_raise && !note.empty())
+    reply["notes"].push_back(std::move(note));
+  return with_warning(std::move(reply), files.warning);
 }
 
 // --- replace-brick, reset-brick -----------------------------------------------------------------

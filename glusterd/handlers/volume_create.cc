@@ -8,6 +8,7 @@
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/volume_option.h"
+#include "glusterd/heal/witnesses.h"
 #include "protocol/access/refusals.h"
 
 namespace ashlar::glusterd {
@@ -112,6 +113,8 @@ Outcome<nlohmann::json> create(Services& services, const Fields& fields) {
   nlohmann::json reply = warning_of_thin_arbiter(services, command.volume, command.volume.bricks);
   reply.update({{"volname", command.volume.name}, {"id", command.volume.id.text()}});
   reply["notes"] = Json::array({note_on_access(services, command.volume.name)});
+  if (std::string note = note_on_witness(services.cluster.state(), command.volume); !note.empty())
+    reply["notes"].push_back(std::move(note));
   reply = with_warning(std::move(reply), warning_of_user_form(files));
   return with_warning(std::move(reply), files.warning);
 }

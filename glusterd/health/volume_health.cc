@@ -13,6 +13,7 @@
 
 #include "core/manual.h"
 #include "glusterd/heal/progress.h"
+#include "glusterd/heal/witnesses.h"
 #include "glusterd/health/atomic_names.h"
 #include "glusterd/health/thin_arbiter.h"
 #include "glusterd/monitor/brick_space.h"
@@ -287,10 +288,19 @@ std::int64_t VolumeJudge::judge_partners(std::span<const Brick> set, std::size_t
     const std::string name = brick_name(brick);
     if (partner.state == "online" && own.lead.misses_partner && &brick == set.data())
       add(Severity::degraded, coded("partner-unreachable"),
-          fmt::format("brick {} of volume {} has no contact with {}, so both could serve alone",
+          fmt::format("brick {} of volume {} has no contact with {}, so only one of them can ever "
+                      "serve alone",
                       name, volume_.name, brick_name(other)),
           "Check the network and the firewall between the two servers; the brick's log has the "
           "cause",
+          host_of(brick));
+    if (partner.state == "online" && own.lead.lacks_witness)
+      add(Severity::warning, coded("witness-unreachable"),
+          fmt::format(
+              "brick {} of volume {} reaches no witness, so it could not go on if {} failed", name,
+              volume_.name, brick_name(other)),
+          "Check that glusterd runs on the other nodes, and that this server reaches their port "
+          "24007; the brick's log has the cause",
           host_of(brick));
     // A partner whose glusterd is down can still be running.
     const bool is_alone =
@@ -303,8 +313,9 @@ std::int64_t VolumeJudge::judge_partners(std::span<const Brick> set, std::size_t
       add(Severity::critical, coded("volume-no-quorum"),
           fmt::format(
               "volume {} cannot serve the files of set {}: brick {} waits for {}, which may "
-              "have newer data",
-              volume_.name, number, name, brick_name(other)),
+              "have newer data{}",
+              volume_.name, number, name, brick_name(other),
+              own.lead.lacks_witness ? ", and no witness can tell" : ""),
           lead::remedy(volume_.name, name));
     else if (own.heal_pending + partner.heal_pending == 0)  // otherwise the backlog is reported
       add(Severity::degraded, coded("brick-waiting"),
@@ -421,6 +432,8 @@ Json VolumeJudge::judge() {
     sets.push_back(judge_set(set, sets.size()));
     const std::string reason = why_names_are_not_atomic(part_of(set), members_, set);
     sets.back()["names_not_atomic"] = reason.empty() || !is_started ? Json() : Json(reason);
+    const Brick* witness = brick_beside_only_witness(volume_, set, members_.size());
+    sets.back()["only_witness"] = witness == nullptr ? Json() : Json(witness->host);
   }
   if (is_started) judge_heals();
   if (is_started) judge_thin_arbiter();

@@ -94,7 +94,8 @@ void ask_for_lead(Services& services, BrickFacts& brick) {
                 .is_waiting = number(lead::is_waiting) != 0,
                 .is_forced = number(lead::is_forced) != 0,
                 .misses_partner =
-                    number(lead::silence) > silence_s_max && number(lead::has_older_partner) == 0};
+                    number(lead::silence) > silence_s_max && number(lead::has_older_partner) == 0,
+                .lacks_witness = number(lead::lacks_witness) != 0};
 }
 
 void report_refusals(const BrickFacts& brick, Findings& all) {

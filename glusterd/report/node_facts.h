@@ -18,6 +18,7 @@ namespace ashlar::glusterd {
 struct LeadFacts {
   bool is_paired = false, is_waiting = false, is_forced = false;
   bool misses_partner = false;  // it has not heard from the other brick for a while
+  bool lacks_witness = false;   // it could not get the vote to go on without that brick
 };
 
 /// A client that a brick refuses; see protocol/brick/refused_clients.h.

@@ -46,6 +46,7 @@ inline constexpr ProblemKind problem_kinds[] = {
     {"brick-lagging", "bricks", "clients have left bricks behind", of_volume, true},
     {"brick-waiting", "bricks", "bricks cannot serve without their partners", of_volume, true},
     {"partner-unreachable", "bricks", "the two bricks of sets cannot reach each other", of_volume, true},
+    {"witness-unreachable", "bricks", "bricks of replica 2 sets reach no witness", of_volume, true},
     {"thin-arbiter", "bricks", "thin arbiters cannot cover the failure of every brick", of_volume, true},
     {"volume-unsupported", "bricks", "this release cannot serve some volumes", of_volume},
     {"volume-full", "space", "sets of bricks refuse writes because they are full", of_volume},

@@ -3,13 +3,15 @@
 
 #include "protocol/keys.h"
 #include "rpc/codec/reports.h"
+#include "rpc/witness/messages.h"
 
 namespace ashlar::glusterd {
 
 /// A port is no secret, and the process behind it admits its clients itself. The portmap program
-/// lets only root on this node register one.
+/// lets only root on this node register one. The witness demands the volume's password.
 bool GuardedProgram::needs_no_volume(const IncomingCall& call) const {
-  return is_call(call, msg::programs::handshake, msg::handshake_ping) ||
+  return id() == msg::witness_program ||
+         is_call(call, msg::programs::handshake, msg::handshake_ping) ||
          is_call(call, msg::programs::portmap, msg::port_by_brick) ||
          is_call(call, msg::programs::portmap, msg::sign_in) ||
          is_call(call, msg::programs::portmap, msg::sign_out);

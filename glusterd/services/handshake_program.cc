@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <ranges>
 
+#include "glusterd/heal/witnesses.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/cli_protocol.h"
@@ -123,6 +124,7 @@ Spec HandshakeProgram::volfile_for(Connection& connection, const std::string& ke
   if (needs_port) set_management_port(*volfile, settings_.listen_port);
   access_.equip(*volfile, access_.volume_of(key), *caller);
   hosts_.equip(*volfile, access_.volume_of(key));
+  add_witnesses(*volfile, cluster_.state(), access_.volume_of(key));
   return print_volfile(*volfile);
 }
 

@@ -36,4 +36,11 @@ inline std::string remedy(std::string_view volume, std::string_view brick) {
          "' ends the wait, and gives up the changes that only the other brick has";
 }
 
+/// The warning for a volume whose only witness runs on the server of one of its two bricks.
+inline std::string limit_of_two_nodes(std::string_view volume, std::string_view server) {
+  return "Volume " + std::string(volume) + " waits if " + std::string(server) +
+         " loses power, because that server is also its witness. A third node of any size ends "
+         "this limit; add one with 'gluster peer probe'.";
+}
+
 }  // namespace ashlar::lead

@@ -204,22 +204,22 @@ ASHLAR_KEY(thin_arbiter_report, is_reached, "ashlar.thin-arbiter.reached", numbe
 
 /// In a request for a hold: the client needs the brick alone, which then takes the lead if it can.
 ASHLAR_KEY(lead, is_needed, "ashlar.lead.needed", flag, request, neutral)
-/// In a request for a hold: the client has held the partner's lead this many milliseconds ago.
-ASHLAR_KEY(lead, partner_led_ms, "ashlar.lead.partner-led-ms", number, request, neutral)
 /// Identifies one uninterrupted period in which the brick leads.
 ASHLAR_KEY(lead, term, "ashlar.lead.term", number, reply, neutral)
 /// In the reply to that request: only holds keep the partner waiting.
 ASHLAR_KEY(lead, is_awaited, "ashlar.lead.awaited", flag, reply, neutral)
 
-/// This key and the next five are the state of a brick. Each flag is either 1 or absent.
-/// The brick has met a partner that follows these rules. Until then it serves any client alone.
+/// This key and the next six are the state of a brick. Each flag is either 1 or absent.
+/// The brick follows these rules. Beside a partner that does not, it serves any client alone.
 ASHLAR_KEY(lead, is_paired, "ashlar.lead.paired", flag, reply, neutral)
 /// The brick serves only the clients that also reach its partner.
 ASHLAR_KEY(lead, is_waiting, "ashlar.lead.waiting", flag, reply, neutral)
-/// The brick leads or has led, and has not declared its partner current since.
+/// The brick leads, or has lost its lead to a partner that was forced to take it.
 ASHLAR_KEY(lead, has_led, "ashlar.lead.has-led", flag, reply, neutral)
 /// An administrator has made the brick lead, and has accepted the loss of changes.
 ASHLAR_KEY(lead, is_forced, "ashlar.lead.forced", flag, reply, neutral)
+/// The witness of the term could not have voted when the brick last asked it.
+ASHLAR_KEY(lead, lacks_witness, "ashlar.lead.lacks-witness", flag, reply, neutral)
 /// The partner runs a release that does not follow these rules.
 ASHLAR_KEY(lead, has_older_partner, "ashlar.lead.older-partner", flag, reply, neutral)
 /// The seconds since the brick started or last heard from its partner; absent without a partner.

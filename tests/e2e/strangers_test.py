@@ -37,7 +37,7 @@ ANSWERED = {
         f"{HANDSHAKE}/4": "the caller's own number",  # SET_LK_VER
         f"{LOCAL_LINKS}/1": "no link",
         f"{LOCAL_LINKS}/2": "nothing",
-        **{f"{RELAY}/{procedure}": "an error" for procedure in (1, 3, 4)},
+        **{f"{RELAY}/{procedure}": "an error" for procedure in (1, 4, 5, 6)},
         f"{RELAY}/2": "an errno",
     },
 }
@@ -91,7 +91,8 @@ def test_an_unnamed_host_gets_no_data_no_name_and_no_configuration(box):
     key, certificate = box.scratch / "key.pem", box.scratch / "certificate.pem"
     run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x",
          "-keyout", key, "-out", certificate])
-    programs = constants(r"\w+\{(\d{7,}), (\d+)\}", "rpc/codec/messages.h", "rpc/codec/reports.h")
+    programs = constants(r"\w+\{(\d{7,}), (\d+)\}", "rpc/codec/messages.h", "rpc/codec/reports.h",
+                         "rpc/witness/messages.h")
     operations = constants(r'string_view \w+ =\s+"([a-z0-9-]+)"', "protocol/cli_protocol.h", "glusterd/pool/links.h")
     assert len(programs) > 5 and {"volume-top", "pool-state"} < set(operations)
     plan = {"programs": [list(map(int, one)) for one in programs], "operations": operations, "key": str(key),

@@ -10,7 +10,7 @@ from lib.case import timeout
 from lib.disks import DiskVolume
 from lib.lagging import cut_off, link_cut, suspended
 from lib.ok_to_stop import obstacles, wait_until_ok
-from lib.pool import make_pool
+from lib.pool import kill_host, make_pool, probe
 from lib.shell import wait_for
 from lib.volume import Volume
 
@@ -20,11 +20,13 @@ PING_TIMEOUT_S = 4
 class Pair:
     """Two servers, and a client that has stored a file."""
 
-    def __init__(self, box, options=(), sets=1):
-        self.nodes = make_pool(box, 2)
+    def __init__(self, box, options=(), sets=1, nodes=2):
+        self.pool = make_pool(box, nodes)
+        self.nodes = self.pool[:2]
         self.bricks = [Volume(node, "vol", box.new_store(kind="dir") / "brick") for node in self.nodes * sets]
         self.volume = self.bricks[0]
-        self.gluster("volume", "create", "vol", "replica", "2", *map(Volume.brick_name, self.bricks), "force")
+        names = map(Volume.brick_name, self.bricks)
+        self.created = self.gluster("volume", "create", "vol", "replica", "2", *names, "force")
         for key, value in options:
             self.volume.set(key, value)
         self.gluster("volume", "start", "vol")
@@ -76,6 +78,18 @@ class Pair:
         except OSError as error:
             return error.errno
 
+    def marks(self):
+        """Returns the words of each brick's mark. The first is its role, and the last its witness."""
+        return [(brick.brick / ".glusterfs/unlink/ashlar-lead").read_text().split() for brick in self.bricks]
+
+    def await_witness(self, node):
+        wait_for("the witness", lambda: all((mark[0], mark[-1]) == ("current", node.address) for mark in self.marks())
+                 and list((node.state / "pool/votes").glob("*")), timeout_s=60, poll_s=0.3)
+
+    def force_second_server(self):
+        for brick in self.bricks[1::2]:
+            self.nodes[1].gluster("volume", "heal", "vol", "force-lead", brick.brick_name())
+
     def outdate_second_brick(self):
         self.bricks[1].kill_brick()
         self.store("new")
@@ -118,7 +132,7 @@ def test_the_survivor_serves_alone_after_its_own_restart(box):
     for lost, signum in ((0, signal.SIGTERM), (1, signal.SIGKILL)):
         survivor = pair.bricks[1 - lost]
         pair.bricks[lost].kill_brick(signum)
-        wait_for("the lead", lambda survivor=survivor: "leader" in
+        wait_for("the lead", lambda survivor=survivor: "leading" in
                  (survivor.brick / ".glusterfs/unlink/ashlar-lead").read_text())
         survivor.kill_brick()
         pair.start_only(1 - lost)
@@ -142,10 +156,9 @@ def test_a_forced_lead_needs_no_majority_and_a_split_brain_keeps_no_brick_waitin
     pair.nodes[0].start_glusterd()
     wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
     pair.volume.wait_for_bricks(pair.mount, 2)
-    marks = [brick.brick / ".glusterfs/unlink/ashlar-lead" for brick in pair.bricks]
     wait_for("the split brain", lambda: pair.heal_info().stdout.count("/file - Is in split-brain") == 2, poll_s=0.3)
     wait_for("the end of the wait", lambda: pair.heal_info().stdout.count("Number of entries: 1") == 2, poll_s=0.3)
-    assert [mark.read_text().strip() for mark in marks] == ["paired"] * 2
+    assert [mark[0] for mark in pair.marks()] == ["current"] * 2
     assert [(brick.brick / "file").read_text() for brick in pair.bricks] == ["new", "forced"]
     pair.bricks[1].kill_brick()
     assert (pair.mount / "other").read_text() == "other"
@@ -160,7 +173,7 @@ def test_a_leader_that_has_lost_power_says_how_to_end_the_wait(box):
     volume.wait_until_healed()
     volume.sync()
     volume.lose_power(1)
-    wait_for("the lead", lambda: "leader" in (volume.bricks[0] / ".glusterfs/unlink/ashlar-lead").read_text())
+    wait_for("the lead", lambda: "leading" in (volume.bricks[0] / ".glusterfs/unlink/ashlar-lead").read_text())
     assert (mount / "file").read_text() == "content"
     volume.lose_power(0)
     volume.restore_power(0)
@@ -189,6 +202,75 @@ def test_a_replaced_brick_ends_the_wait(box):
 
 
 @timeout(200)
+def test_with_a_third_node_the_loss_of_either_server_pauses_calls_briefly(box):
+    pair = Pair(box, nodes=3)
+    assert "witness" not in pair.created.stdout + pair.created.stderr + pair.gluster("health", check=False).stdout
+    for lost in (0, 1):
+        pair.await_witness(pair.pool[2])
+        with cut_off(pair.nodes[lost]):
+            began = time.monotonic()
+            pair.store(f"without {lost}")
+            assert time.monotonic() - began < 10
+        pair.await_both()
+        assert (pair.bricks[lost].brick / "file").read_text() == f"without {lost}"
+
+
+@timeout(200)
+def test_with_two_nodes_the_volume_waits_only_if_the_named_server_loses_power(box):
+    pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
+    limit = f"Volume vol waits if {pair.nodes[0].address} loses power"
+    assert limit in pair.created.stdout + pair.created.stderr, pair.created
+    assert limit in pair.gluster("health", check=False).stdout
+    pair.await_witness(pair.nodes[0])
+    kill_host(pair.nodes[0])
+    assert pair.read() == errno.ENOTCONN
+    pair.nodes[0].start_glusterd()
+    pair.await_both()
+    pair.await_witness(pair.nodes[0])
+    pair.nodes[0].kill_glusterd()
+    pair.bricks[0].kill_brick(signal.SIGTERM)  # a shutdown needs no witness
+    pair.store("after a shutdown")
+    pair.nodes[0].start_glusterd()
+    pair.await_both()
+    kill_host(pair.nodes[1])
+    assert pair.read() == "after a shutdown"
+
+
+@timeout(200)
+def test_a_firewall_that_rejects_the_bricks_lets_only_one_go_on(box):
+    pair = Pair(box, nodes=3)
+    pair.await_witness(pair.pool[2])
+    mounts = [node.mount(node, "vol") for node in pair.nodes]
+
+    def set_rules(action):
+        for node, other in (pair.nodes, pair.nodes[::-1]):
+            node.run(["iptables-legacy", action, "INPUT", "-s", other.address, "-p", "tcp", "-j", "REJECT",
+                      "--reject-with", "tcp-reset"])
+
+    set_rules("-A")
+    stored = [str(number) for number, (node, mount) in enumerate(zip(pair.nodes, mounts))
+              if node.run(["sh", "-c", f"echo {number} >{mount.path}/file && sync {mount.path}/file"], check=False,
+                          timeout_s=60).returncode == 0]
+    assert len(stored) == 1
+    set_rules("-D")
+    pair.await_both()
+    assert pair.read().split() == stored
+
+
+@timeout(200)
+def test_the_witness_moves_to_a_new_node_and_away_from_a_dead_one(box):
+    pair = Pair(box)
+    third = box.node()
+    probe(pair.nodes[0], third)
+    pair.await_witness(third)
+    kill_host(third)
+    pair.await_witness(pair.nodes[0])
+    kill_host(pair.nodes[1])
+    pair.store("new")
+    assert pair.marks()[0][0] == "leading"
+
+
+@timeout(200)
 def test_a_brick_that_was_paused_waits(box):
     pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
     with suspended(pair.bricks[1].brick_pid()):
@@ -200,15 +282,14 @@ def test_a_brick_that_was_paused_waits(box):
 
 
 @timeout(200)
-def test_a_brick_that_was_cut_off_waits_if_a_client_has_used_its_partner(box):
+def test_a_brick_that_was_cut_off_waits_although_its_partner_is_dead(box):
     pair = Pair(box, [("network.ping-timeout", str(PING_TIMEOUT_S))])
     with cut_off(pair.nodes[1]):
         pair.store("new")
+        pair.mount.unmount()
         pair.bricks[0].kill_brick()
-    pair.await_connection(1)
-    informed = pair.mount  # it stays idle at first
-    for pair.mount in (pair.client.mount(pair.nodes[1], "vol"), informed):
-        assert pair.read() == errno.ENOTCONN
+    pair.mount = pair.client.mount(pair.nodes[1], "vol")
+    assert pair.read() == errno.ENOTCONN
     wait_for("the pool", lambda: pair.gluster("volume", "start", "vol", "force", check=False).returncode == 0)
     pair.await_both()
     assert pair.read() == "new"
@@ -225,8 +306,9 @@ def test_heal_keeps_what_one_leader_has_changed_and_the_other_has_removed(box):
     with cut_off(pair.nodes[1]):
         for name in changed + ["removals/filled/added"]:
             pair.store("first", name)
-        pair.mount.unmount()  # no client can tell the second brick what it has missed
+        pair.mount.unmount()
         pair.bricks[0].kill_brick()
+        pair.force_second_server()
     mount = pair.mount = pair.client.mount(pair.nodes[1], "vol", "attribute-timeout=0,entry-timeout=0")
     pair.store("second", "saves/temporary")
     (mount / "saves/temporary").rename(mount / "saves/replaced")
@@ -267,6 +349,7 @@ def test_a_file_that_comes_back_is_found_although_its_linkto_file_is_gone(box):
         pair.mount.unmount()
         for brick in pair.bricks[::2]:
             brick.kill_brick()
+        pair.force_second_server()
     mount = pair.mount = pair.client.mount(pair.nodes[1], "vol")
     for name in names[:12]:
         (mount / name).unlink()

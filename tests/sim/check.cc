@@ -330,7 +330,7 @@ static bool is_waiting(Cluster& cluster, std::size_t brick) {
     Ipc ask{.op = lead::state_ipc};
     const Result<Ipc::Reply> state = graph.top().fop(call, ask);
     waits = !state || state->xdata.contains(lead::is_waiting) ||
-            !state->xdata.contains(lead::is_paired);
+            state->xdata.contains(lead::lacks_witness) || !state->xdata.contains(lead::is_paired);
   });
   return waits;
 }

@@ -56,6 +56,8 @@ bool Cluster::start() {
     thin_arbiter_ = std::make_unique<ThinArbiterHost>(*this, loader_);
     thin_arbiter_->start();
   }
+  if (shape().has_lead()) witnesses_ = std::make_unique<Witnesses>(*this);
+  for (std::size_t i = 0; witnesses_ && i < Witnesses::count; ++i) witnesses_->start(i);
   start_new_bricks(0, 01777);
   for (std::size_t i = 0; i < clients; ++i)
     clients_.push_back(start_process("c" + std::to_string(i), Volume::User::client));
@@ -70,6 +72,7 @@ void Cluster::stop() {
   if (thin_arbiter_) thin_arbiter_->stop();
   for (const auto& brick : bricks_) brick->file_system.reset();
   for (std::size_t brick = 0; brick < bricks_.size(); ++brick) kill_brick(brick);
+  for (std::size_t i = 0; witnesses_ && i < Witnesses::count; ++i) witnesses_->stop(i);
 }
 
 // --- Bricks -------------------------------------------------------------------------------------
@@ -77,6 +80,9 @@ void Cluster::stop() {
 GraphSpec Cluster::brick_spec(std::size_t brick) const {
   GraphSpec spec =
       volume_.brick_graph(brick, path(brick), "boot-" + std::to_string(bricks_[brick]->boot));
+  if (witnesses_)
+    std::ranges::find(spec, "vol-server", &XlatorSpec::name)->options["ashlar.witnesses"] =
+        Witnesses::option();
   if (!shape().has_delegations()) return spec;
   insert_above(spec, "vol-index", {.name = "audit-below", .type = "test/delegation-audit"});
   insert_above(spec, "vol-delegations", {.name = "audit-above", .type = "test/delegation-audit"});
@@ -177,15 +183,24 @@ void Cluster::start_new_bricks(std::size_t first, unsigned root_mode) {
   for (std::size_t brick = first; brick < bricks_.size(); ++brick) start_brick(brick);
 }
 
+/// The connections that the brick makes to its partner and to the witnesses.
+std::vector<std::string> Cluster::outgoing_links(std::size_t brick) const {
+  if (!witnesses_) return {};
+  std::vector<std::string> links = Witnesses::links_of(brick);
+  links.push_back(link_to_partner(brick));
+  return links;
+}
+
 void Cluster::disconnect(std::size_t brick) {
   Brick& one = *bricks_[brick];
   one.is_serving = false;
   static_cast<Disk&>(*one.graph->find("disk")).is_killed = true;
   network.refuse(host(brick), true);
   network.cut(host(brick));
-  if (!shape().has_lead()) return;
-  network.refuse(link_to_partner(brick), true);
-  network.cut(link_to_partner(brick));
+  for (const std::string& link : outgoing_links(brick)) {
+    network.refuse(link, true);
+    network.cut(link);
+  }
 }
 
 void Cluster::halt_brick(std::size_t brick) {
@@ -207,7 +222,8 @@ void Cluster::stop_graph(std::size_t brick) {
   if (shape().has_quota) std::filesystem::remove(path(brick) + "/.glusterfs/quota");
   if (one.file_system) one.file_system->is_brick_killed = false;
   network.refuse(host(brick), false);
-  network.refuse(link_to_partner(brick), false);
+  for (const std::string& link : outgoing_links(brick)) network.refuse(link, false);
+  if (witnesses_ && !shape().has_disk_faults()) witnesses_->check_single_leader();
 }
 
 void Cluster::kill_brick(std::size_t brick) {
@@ -555,14 +571,20 @@ void Cluster::reunite(const std::string& link) {
 void Cluster::begin_lag(std::size_t brick, Lag kind) {
   constexpr std::array names = {"is frozen", "hangs", "is silent"};
   trace_.add(Trace::fault, "* brick {} {}", brick, names[static_cast<std::size_t>(kind)]);
-  if (kind == Lag::silent) return part(host(brick), true);
+  if (kind == Lag::silent) {
+    for (const std::string& link : outgoing_links(brick)) part(link, true);
+    return part(host(brick), true);
+  }
   had_silent_cut = true;  // the brick keeps the locks of clients that leave it
   (kind == Lag::frozen ? disk(brick).is_frozen : disk(brick).is_hung) = true;
 }
 
 void Cluster::end_lag(std::size_t brick, Lag kind) {
   trace_.add(Trace::fault, "* brick {} no longer lags", brick);
-  if (kind == Lag::silent) return reunite(host(brick));
+  if (kind == Lag::silent) {
+    for (const std::string& link : outgoing_links(brick)) reunite(link);
+    return reunite(host(brick));
+  }
   (kind == Lag::frozen ? disk(brick).is_frozen : disk(brick).is_hung) = false;
 }
 

@@ -26,6 +26,7 @@
 #include "tests/sim/thin_arbiter.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/volume.h"
+#include "tests/sim/witnesses.h"
 
 namespace ashlar::sim {
 
@@ -97,6 +98,9 @@ class Cluster {
 
   /// Null unless the layout has one.
   ThinArbiterHost* thin_arbiter() const { return thin_arbiter_.get(); }
+
+  /// Null unless the bricks follow the rules of the lead.
+  Witnesses* witnesses() const { return witnesses_.get(); }
 
   std::shared_ptr<Process> client(std::size_t number) const { return clients_[number]; }
   /// As kill -9. A client or the self-heal daemon is started again.
@@ -200,6 +204,7 @@ class Cluster {
 
   void audit(Brick& brick);
   void audit_cached_name(const Xlator& cache, const Gfid& directory);
+  std::vector<std::string> outgoing_links(std::size_t brick) const;
   void disconnect(std::size_t brick);
   void stop_graph(std::size_t brick);
   void begin_boot(Brick& brick);
@@ -225,6 +230,7 @@ class Cluster {
   const ServedXattrForm xattr_form_;  ///< Also applies to the simulator's own access to bricks.
   std::vector<std::unique_ptr<Brick>> bricks_;
   std::unique_ptr<ThinArbiterHost> thin_arbiter_;
+  std::unique_ptr<Witnesses> witnesses_;
   std::map<std::string, Process*> processes_;  ///< By name; only those that run may be used.
   std::set<std::string> killed_;               ///< These processes must never connect again.
   Processes clients_;

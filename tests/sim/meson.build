@@ -8,7 +8,7 @@ sim_volume_dep = declare_dependency(link_with: sim_volume_lib, link_whole: syste
   dependencies: [class_protocol_dep, volfile_source_dep])
 # Whole clusters on simulated lanes and networks; `meson test` builds the modules first.
 sim_cluster_lib = static_library('sim_cluster', 'cluster.cc', 'delegation_audit.cc', 'journal_check.cc', 'process.cc',
-  'thin_arbiter.cc',
+  'thin_arbiter.cc', 'witnesses.cc', 'partitions.cc',
   cpp_args: ['-Wno-shadow', simulated_args], override_options: simulated, dependencies: volfile_source_dep)
 cluster_sim = executable('cluster_sim', 'check.cc', 'copies.cc', 'delays.cc', 'durability_history.cc', 'faults.cc',
   'lister.cc', 'old_files.cc', 'lock_model.cc', 'lock_users.cc',
@@ -43,7 +43,9 @@ test('cluster-sim-appends', cluster_sim, timeout: 300,
   args: ['--volume', 'disperse3+outages,appends', '--seeds', '23-23',
     '--expect', 'disperse: a file is synced before a write that follows a checkpoint'])
 test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
-  args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'the outdated server boots first',
+  args: ['--volume', 'replica2', '--seeds', '6-7', '--expect', 'the outdated server boots first',
+    '--expect', 'lead: a brick takes the lead with the vote of the witness', '--expect', 'lead: both bricks wait, and one takes the lead',
+    '--expect', 'lead: a brick without the lead has its partner blame itself',
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-addresses', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'disperse3,addresses', '--seeds', '1-2', '--expect', 'a brick refuses a connection that is meant for another'])
@@ -63,7 +65,7 @@ foreach layout, mark : {'replica3': 'a scrub repairs changed bytes', 'disperse3+
     args: ['--volume', layout + ',defaults,rot', '--seeds', '1-2', '--expect', mark])
 endforeach
 test('cluster-sim-killed-checksums', cluster_sim, timeout: 300,
-  args: ['--volume', 'distribute2,bitrot,mid-fop', '--seeds', '27-30',
+  args: ['--volume', 'distribute2,bitrot,mid-fop', '--seeds', '20-25',
     '--expect', 'brick: a start completes the checksums of an interrupted change',
     '--expect', 'brick: a start restores the checksums of a file that was being renamed'])
 test('cluster-sim-user-xattrs', cluster_sim, timeout: 300,

@@ -18,6 +18,7 @@
 #include "tests/sim/lock_users.h"
 #include "tests/sim/old_files.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/partitions.h"
 #include "tests/sim/quota_audit.h"
 #include "tests/sim/racers.h"
 #include "tests/sim/shared_file.h"
@@ -78,8 +79,10 @@ class ModelHistory {
     recounts.close();
     checker.end();
     if (shape_.has_bad_disks && draw(2) == 0) renew_a_disk();
-    if (shape_.has_lead() && !shape_.has_disk_faults() && !shape_.grows && draw(4) == 0)
-      return_after_isolation();
+    if (shape_.has_lead() && !shape_.has_disk_faults() && !shape_.grows) {
+      Partitions(cluster_).run([this] { work(1); });
+      if (draw(4) == 0) return_after_isolation();
+    }
     if (!shape_.grows) perhaps_stay_degraded();
     close_files();
     if (!settle(cluster_)) trace_.wrong("recovery does not finish");
@@ -226,7 +229,6 @@ class ModelHistory {
   }
 
   /// Two servers get each other's address, or one client resolves their names the wrong way round.
-  /// Two replicas that cannot reach each other would both lead, so they have only the second fault.
   void exchange_addresses() {
     work(few_bursts);
     if (!settle(cluster_)) return;
@@ -237,8 +239,7 @@ class ModelHistory {
     const std::size_t first = draw(bricks.size());
     const std::array pair = {bricks[first],
                              bricks[(first + 1 + draw(bricks.size() - 1)) % bricks.size()]};
-    const std::string whom =
-        shape_.has_lead() || draw(2) == 0 ? "@" + cluster_.client(0)->name : "";
+    const std::string whom = draw(2) == 0 ? "@" + cluster_.client(0)->name : "";
     const auto lead_to = [&](std::size_t meant, const std::string& host) {
       cluster_.network.misdirect(Cluster::host(meant) + whom, host);
       cluster_.network.cut(Cluster::host(meant) + whom);
@@ -259,7 +260,7 @@ class ModelHistory {
   }
 
   /// One server runs without its link while the clients use the other. That one then dies, and the
-  /// link returns. Only the clients know that the first server is outdated.
+  /// link returns. Only the witness knows that the first server is outdated.
   void return_after_isolation() {
     if (!settle(cluster_)) return;
     close_files();
@@ -267,7 +268,8 @@ class ModelHistory {
     cluster_.may_be_behind = true;
     cluster_.lock_model.expect_losses();
     const std::size_t isolated = draw(2), leader = 1 - isolated;
-    const std::array links = {Cluster::host(isolated), Cluster::link_to_partner(isolated)};
+    std::vector<std::string> links = Witnesses::links_of(isolated);
+    links.append_range(std::array{Cluster::host(isolated), Cluster::link_to_partner(isolated)});
     trace_.add(Trace::fault, "* server {} loses its link", isolated);
     for (const std::string& link : links) cluster_.part(link, true);
     this_fiber::sleep_for(1min);
@@ -366,7 +368,7 @@ class ModelHistory {
     if (!shape_.spares_any_brick() || draw(2) > 0) return;
     close_files();
     if (!settle(cluster_)) return;
-    if (draw(2) == 0) return draw(4) == 0 || shape_.has_lead() ? stall_together() : lag_for_long();
+    if (draw(2) == 0) return draw(4) == 0 ? stall_together() : lag_for_long();
     const std::vector<std::size_t> away = kill_one_of_each_group();
     this_fiber::sleep_for(5s);
     reached("applications work while a brick stays down");

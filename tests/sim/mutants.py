@@ -64,6 +64,7 @@ PROGRAMS = {
     "commit-tests": (VOLUMES_TEST, "--gtest_filter=*ACommitStays*"),
     "known-answer-tests": (VOLUMES_TEST, "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators_test", "--gtest_filter=WriteBehindTest.*"),
+    "lead-tests": ("tests/unit/layouts_test", "--gtest_filter=LeadTest.*"),
     "truncation-tests": ("tests/unit/layouts_test", "--gtest_filter=InterruptedTruncation.*"),
     "volume-lock-tests": (VOLUMES_TEST, "--gtest_fail_fast shared_reads_test.cc first_lock_test.cc delegation_test.cc "
                                         "set_locks_test.cc"),

@@ -3,6 +3,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "cli/commands/volume_create.h"
 #include "cli/program.h"
 #include "core/log.h"
 #include "core/manual.h"
@@ -134,11 +135,10 @@ Ran run(const std::vector<std::string>& arguments, std::deque<Answer> answers,
 Ran expect_sample(std::string_view file_name, std::deque<Answer> answers) {
   SCOPED_TRACE(std::string(file_name));
   Sample sample = load_sample(file_name);
-  // A question that cites GlusterFS's manual cites ours instead.
-  if (const std::size_t link = sample.printed.find("http://docs.gluster.org");
-      link != std::string::npos)
-    sample.printed.replace(link, sample.printed.find(".\n", link) - link,
-                           ASHLAR_DOC_DIR "docs/guide/heal-and-split-brain.md");
+  // Two replicas of Ashlar are not prone to split brain, so this question has another reason.
+  if (const std::size_t at = sample.printed.find("Replica 2 volumes are prone");
+      at != std::string::npos)
+    sample.printed.replace(at, sample.printed.find(" (y/n)", at) - at, replica_2_question);
   Ran ran = run(sample.arguments, std::move(answers), sample.input);
   EXPECT_EQ(ran.printed(), sample.printed);
   EXPECT_EQ(ran.exit_code, sample.exit_code);

@@ -19,6 +19,8 @@ TABLE_OF_OPTIONS = (ROOT / "volfiles/volume_options.tsv").read_text(encoding="ut
 TABLE_OF_OPTIONS += ["ashlar.reconnect-wait", "ashlar.other-hosts"]
 # Options of cluster/distribute that are derived from the bricks of the volume.
 TABLE_OF_OPTIONS += ["ashlar.classes", "ashlar.staying-bricks"]
+# Options of protocol/server that name the other brick of a replica 2 set, and its witnesses.
+TABLE_OF_OPTIONS += ["ashlar.partner", "ashlar.witnesses"]
 # An installed header keeps what it declares.
 INSTALLED = {"ashlar.lk.reclaim": ["core/keys.h"]}
 ROW = re.compile(r'^ASHLAR_(?:KEY|NAME)\([\w:]+,\s+\w+,\s+"(.+)",\s+\w+,\s+(\w+),\s+\w+\)$', re.M)

@@ -101,7 +101,7 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
   });
   TRY_VOID(check_objects(std::move(evidence.pending), evidence.working, lagging));
   if (hooks_.obtain_vote && !hooks_.obtain_vote(evidence.working))
-    return group_.raise(Errno::again, "the thin arbiter has not voted for the other brick");
+    return group_.raise(Errno::again, "the other brick has not got the vote to serve alone");
   if (witnesses_among(group_.same_session(evidence.working, sessions)) != evidence.working)
     return group_.raise(Errno::again, "another brick of its set has just failed");
   return check_witnesses(evidence.working, lagging);

@@ -82,10 +82,11 @@ bool Group::may_get_quorum(ChildSet children) const {
 
 /// Gives the caller the vote that it needs to judge the answers. If one child lacks an object, the
 /// other may be stale, or a change may be under way; that is no reason to record either as stale.
+/// An inquiry for the lead goes to both children, so it would wait for one that the caller avoids.
 void Group::examine_answers(ChildSet working, ChildSet unusable, ChildSet lacking) {
   if (working.size() == 1 && unusable.size() == 1)
     voter_->request_vote(working.front());
-  else if (lacking.size() == 1)
+  else if (lacking.size() == 1 && (thin_arbiter_ || working.contains(up())))
     voter_->inquire();
 }
 

@@ -34,12 +34,6 @@ void LeadHold::child_changed() {
   refusers_ = {};
   has_reported_unverified_ = false;
   inquire_after_ = Nanos(0);
-  // The brick must learn of its partner's lead before a client that does not know of it arrives.
-  const ChildSet up = group_.up();
-  const bool has_news =
-      is_enabled_ && !up.empty() && up != group_.all() && led_at_.at(1 - up.front());
-  if (has_news && nursery_ != nullptr && !nursery_->is_closing())
-    nursery_->spawn([this] { inquire(); });
 }
 
 Vote LeadHold::vote() const {
@@ -65,7 +59,7 @@ bool LeadHold::may_vote_for(std::size_t child) const {
 // --- Requests -----------------------------------------------------------------------------------
 
 /// Requests or renews the hold, and returns whether the brick awaits its release. The caller has
-/// locked `asking_`. Suspends.
+/// locked the child's `asking_`. Suspends.
 /// errors  again: the brick does not lead · notconn
 Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
   if (!group_[child].is_up) return group_.raise(Errno::notconn);
@@ -73,9 +67,6 @@ Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
   Call call;
   Ipc op{.op = lead::hold_ipc};
   if (is_needed) op.xdata.set_int(lead::is_needed, 1);
-  const Nanos sent_at = group_.lane().now();
-  if (const std::optional<Nanos>& led_at = led_at_.at(1 - child))
-    op.xdata.set_int(lead::partner_led_ms, (sent_at - *led_at) / std::chrono::milliseconds(1));
   const Result<Ipc::Reply> reply = group_[child].xlator->fop(call, op);
   if (session != group_[child].session) return group_.raise(Errno::notconn);
   const bool is_older = !reply && lead::is_unknown_request(reply.error().code);
@@ -83,21 +74,23 @@ Result<bool> LeadHold::ask(std::size_t child, bool is_needed) {
   const Dict state = reply ? reply->xdata : Dict();
   const bool is_paired = state.contains(lead::is_paired);
   const std::optional<std::int64_t> term = state.get_int(lead::term);
-  if (is_paired && !term) {
-    hold_.reset();
-    return group_.raise(Errno::again);
+  const bool is_refused = is_paired && !term;
+  if (is_refused && hold_ && hold_->child == child) hold_.reset();
+  if (is_refused) return group_.raise(Errno::again);
+  if (hold_ && hold_->child != child) {  // that child has answered first
+    if (!is_older) send_release(child);
+    return false;
   }
   hold_ = {.child = child,
            .is_paired = is_paired,
            .is_forced = state.contains(lead::is_forced),
            .is_older = is_older};
-  if (is_paired) led_at_.at(child) = sent_at;
   session_ = session;
   term_ = static_cast<std::uint64_t>(term.value_or(0));
   return state.contains(lead::is_awaited);
 }
 
-/// The caller has locked `asking_`. Suspends. errors  as ask() and check_not_new()
+/// The caller has locked the child's `asking_`. Suspends. errors  as ask() and check_not_new()
 Result<Void> LeadHold::acquire(std::size_t child, bool is_needed) {
   const std::uint32_t session = group_[child].session;
   TRY_VOID(check_not_new(group_, names_, child));
@@ -117,7 +110,7 @@ void LeadHold::request_vote(std::size_t child) {
   if (hold_) return;
   const Shield shield;
   const std::uint64_t earlier = requests_.at(child);
-  const std::lock_guard turn(asking_);
+  const std::lock_guard turn(asking_.at(child));
   // A request that has begun after this call also answers it.
   if (hold_ || (requests_.at(child) != earlier && refusers_.contains(child))) return;
   ++requests_.at(child);
@@ -138,10 +131,10 @@ void LeadHold::inquire(bool must_be_fresh) {
   };
   if (!is_due()) return;
   const Shield shield;
-  const std::lock_guard turn(asking_);
-  if (!is_due()) return;
-  for (const std::size_t child : group_.up())
-    if (acquire(child, false)) return;
+  for (const std::size_t child : group_.up()) {
+    const std::lock_guard turn(asking_.at(child));
+    if (!is_due() || acquire(child, false)) return;
+  }
   inquire_after_ = group_.lane().now() + renewal_interval;
 }
 
@@ -169,10 +162,8 @@ bool LeadHold::is_in_use(std::size_t child) const {
          std::ranges::count(lock_holders_(), alone) > 0;
 }
 
-/// The caller has locked `asking_`. Suspends.
-void LeadHold::release(std::size_t child) {
-  reached("replicate: a client releases the lead of a brick");
-  hold_.reset();
+/// The caller has locked the child's `asking_`. Suspends.
+void LeadHold::send_release(std::size_t child) {
   Call call;
   Ipc op{.op = lead::release_ipc};
   // The hold has ended with the connection in that case.
@@ -183,12 +174,17 @@ void LeadHold::release(std::size_t child) {
 /// The hold stays until heal has finished, because the leader decides wherever the replicas differ.
 void LeadHold::renew_regularly() {
   while (hold_ && this_fiber::sleep_for(renewal_interval) != Wake::canceled) {
-    const std::lock_guard turn(asking_);
     if (!hold_ || hold_->is_older) break;
     const std::size_t child = hold_->child;
+    const auto is_held = [&] { return hold_ && hold_->child == child; };
+    const std::lock_guard turn(asking_.at(child));
+    if (!is_held()) continue;
     // A brick that has met its partner since the last request must take the lead now.
     const Result<bool> is_awaited = ask(child, is_in_use(child));
-    if (hold_ && (is_awaited.value_or(false) || !is_enabled_) && !is_in_use(child)) release(child);
+    if (!is_held() || (!is_awaited.value_or(false) && is_enabled_) || is_in_use(child)) continue;
+    reached("replicate: a client releases the lead of a brick");
+    hold_.reset();
+    send_release(child);
   }
   is_renewing_ = false;
 }

@@ -50,7 +50,7 @@ class LeadHold final : public Voter {
 
   Result<bool> ask(std::size_t child, bool is_needed);
   Result<Void> acquire(std::size_t child, bool is_needed);
-  void release(std::size_t child);
+  void send_release(std::size_t child);
   void renew_regularly();
   bool is_in_use(std::size_t child) const;
   std::string describe_wait(std::size_t child) const;
@@ -62,14 +62,13 @@ class LeadHold final : public Voter {
   bool is_enabled_ = false, is_daemon_ = false, is_renewing_ = false;
   bool has_reported_unverified_ = false;
 
-  Mutex asking_;  ///< Orders the requests for holds and their releases.
+  /// Orders the requests for holds and their releases. A lagging child must not delay the other.
+  std::array<Mutex, 2> asking_;
   std::optional<Hold> hold_;
   std::uint32_t session_ = 0;  ///< Of the held child.
   std::uint64_t term_ = 0;
   ChildSet refusers_;  ///< They have refused the last request on their present connections.
   std::array<std::uint64_t, 2> requests_{};  ///< Counts the requests to each child that have begun.
-  /// When the last request was sent that found the child leading.
-  std::array<std::optional<Nanos>, 2> led_at_;
   Nanos wanted_at_{0}, inquire_after_{0};
 };
 

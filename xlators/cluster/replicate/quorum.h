@@ -44,7 +44,7 @@ class Quorum {
 
   /// For two children and a thin arbiter. A quorum is both, or the one that has the vote.
   static Quorum arbitrated(std::function<Vote()> vote);
-  /// The same with the lead of a brick as the vote. Both bricks can lead if they lose contact, so
+  /// The same with the lead of a brick as the vote. An administrator can force a second lead, so
   /// heal never takes the lead as proof that the other brick has acknowledged nothing.
   static Quorum with_lead(std::function<Vote()> vote);
 

@@ -300,7 +300,7 @@ class Replicate final : public EveryFopXlator<Replicate>,
        .request = [this](Dict& xdata) { replicas_.request(xdata); },
        .needs_lagging = std::bind_front(&Replicate::needs_lagging, this),
        .lock_holders = [this] { return posix_locks_.holders(); },
-       .has_tie_breaker = [this] { return group_.thin_arbiter() != nullptr; },
+       .has_tie_breaker = [this] { return group_.quorum().is_arbitrated(); },
        .refresh =
            [this] {
              if (ThinArbiter* arbiter = group_.thin_arbiter()) arbiter->inquire();

@@ -238,10 +238,11 @@ void blame_added_replicas(Server& server, Session& session, const Call& call, co
 
 /// May suspend.
 template <class F>
-Lead::Restraint before_blame(Server& server, const F& op) {
+Result<Lead::Restraint> before_blame(Server& server, const Session& session, const F& op) {
   if constexpr (AnyOf<F, Xattrop, Fxattrop>)
-    if (Lead* lead = server.lead()) return lead->before_xattrop(op.dict);
-  return {};
+    if (const Inode* object = target_inode(op); object != nullptr && server.lead() != nullptr)
+      return server.lead()->before_xattrop(object->gfid(), op.dict, is_ashlar(session.kind));
+  return Lead::Restraint();
 }
 
 template <class F>
@@ -306,7 +307,7 @@ Result<typename F::Reply> run(Server& server, Session& session, IncomingCall& in
   const bool asks_for_time = AnyOf<F, Lookup, Write> && op.xdata.erase(handshake_keys::server_time);
   if constexpr (ChangesObject<F> || ChangesNames<F>)
     blame_added_replicas(server, session, call, op, nullptr);
-  const Lead::Restraint restraint = before_blame(server, op);
+  TRY(const Lead::Restraint restraint, before_blame(server, session, op));
   Result<typename F::Reply> outcome = run_logged(server, session, call, op);
   if (!outcome) {
     translate_error(op, outcome.error());

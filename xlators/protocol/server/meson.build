@@ -4,6 +4,7 @@ protocol_server_lib = static_library('protocol-server',
   'relay/part_buffer.cc', 'relay/peer_link.cc', 'relay/relay.cc', 'generation_notices.cc', 'request_log.cc',
   'added_replicas.cc', 'admission.cc', 'checkpoint_notices.cc', 'stall_watch.cc', 'vanished_clients.cc',
   'lead/contact.cc', 'lead/lead.cc', 'lead/partner_blame.cc', 'lead/requests.cc', 'lead/standing.cc',
+  'lead/witnesses.cc',
   dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)
 shared_module('server', 'module.cc', link_whole: protocol_server_lib, name_prefix: '', dependencies: rpc_dep,
   cpp_args: xlator_cpp_args, link_args: xlator_link_args,

@@ -43,8 +43,7 @@ struct Options {
   std::string qos_rules;
   std::string relay_peers;
   std::uint16_t management_port = 24007;
-  std::string partner, partner_name, pair_id;
-  Seconds partner_timeout{lag::default_ping_timeout_s};
+  std::string partner, partner_name, pair_id, witnesses;
   std::string generation;
   std::string volume_name, nodes;
   bool is_snapshot = false;
@@ -114,9 +113,9 @@ struct Options {
       key("ashlar.partner", &Options::partner, "HOST:PATH of the other brick of a replica 2 set"),
       key("ashlar.partner-name", &Options::partner_name, "The name of that brick in client graphs"),
       key("ashlar.pair-id", &Options::pair_id, "A text that only the two bricks have in common"),
-      key("ashlar.partner-timeout", &Options::partner_timeout,
-          "Seconds of silence after which the brick can take the lead; 0: the default")
-          .range(0, 1013),
+      key("ashlar.witnesses", &Options::witnesses,
+          "Set by glusterd: the nodes that can be the set's witness, as UUID=HOST with commas "
+          "between"),
       key("ashlar.generation", &Options::generation, "The generation of the volume's bricks"),
       key(admission::credential_option, &Options::credential,
           "Set by glusterd: the file of this node's credential"),

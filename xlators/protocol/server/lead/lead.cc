@@ -1,7 +1,6 @@
-// Takes and ends the lead, grants holds, and decides when the partner is current.
+// Takes and ends the lead, and grants holds.
 #include "xlators/protocol/server/lead/lead.h"
 
-#include <algorithm>
 #include <chrono>
 #include <mutex>
 #include <utility>
@@ -12,10 +11,10 @@
 namespace ashlar::server {
 namespace {
 
-/// How long a request for a hold waits for the first verdict of a partner that is running.
-constexpr Nanos verdict_wait = std::chrono::seconds(3);
+/// How long a brick waits for the consent of a partner that seems to run, before it asks the witness.
+constexpr Nanos consent_wait = std::chrono::seconds(2);
 constexpr Nanos review_interval = std::chrono::milliseconds(500);
-/// Only blame that no client has sent, such as glusterd's, can outdate the verdict "current".
+/// A current brick reviews only for blame that no client has sent, such as glusterd's.
 constexpr Nanos idle_review_interval = std::chrono::seconds(5);
 
 }  // namespace
@@ -25,31 +24,27 @@ Lead::Lead(Xlator& brick, const std::string& directory, const Log& log)
       lane_(brick.lane()),
       log_(log),
       file_(directory),
-      stored_(offload([this] { return file_.read(); })),
-      may_have_stored_lead_(stored_.term != 0),
-      standing_(stored_, lane_.random() | 1),
-      heard_at_(lane_.now()),
-      ticked_at_(heard_at_) {}
+      mark_(offload([this] { return file_.read(); })),
+      heard_at_(lane_.now()) {}
 
 void Lead::configure(std::optional<Partner> partner) {
   if (is_stopping_) return;
   const bool keeps_link = partner && partner_ && partner->brick == partner_->brick &&
                           partner->pair == partner_->pair &&
                           connects_alike(partner->link, partner_->link);
-  if (!partner_) ticked_at_ = lane_.now();
+  if (partner && (!partner_ || partner->witnesses != partner_->witnesses)) {
+    chosen_witness_.clear();
+    is_consultation_due_ = true;
+  }
   partner_ = std::move(partner);
-  if (!partner_) standing_.unpair();
   blame_ = partner_ ? std::make_shared<PartnerBlame>(brick_, partner_->brick.name) : nullptr;
   if (!keeps_link) connect();
-  if (!partner_ && !stored_.is_paired && !is_running_) return;
+  if (!partner_ && mark_ == LeadMark{} && !is_running_) return;
   review_soon();
   if (std::exchange(is_running_, true)) return;
   nursery_.spawn([this] { review_regularly(); });
   nursery_.spawn([this] { exchange_regularly(); });
-  // This fiber waits for neither the disk nor the network, so only a pause can delay it.
-  nursery_.spawn([this] {
-    while (this_fiber::sleep_for(interval()) != Wake::canceled) check_for_pause();
-  });
+  nursery_.spawn([this] { consult_regularly(); });
 }
 
 void Lead::begin_stop() {
@@ -57,68 +52,109 @@ void Lead::begin_stop() {
   changed_.notify_all();
 }
 
+// --- The mark -----------------------------------------------------------------------------------
+
+/// `next` runs when no other change is under way. The next call repeats a write that has failed.
+/// Suspends.
+Errno Lead::change_mark(const std::function<LeadMark()>& next) {
+  const Shield shield;
+  const std::lock_guard turn(storing_);
+  if (const Errno stored = store_mark(); stored != Errno::ok) return stored;
+  const LeadMark mark = next();
+  if (mark == mark_) return Errno::ok;
+  unstored_ = mark;
+  // A client learns of the end of a hold only through its connection.
+  if (mark.is_waiting())
+    for (const auto& [key, connection] : std::exchange(holders_, {}))
+      connection->close(Error(Errno::notconn, brick_.name(), "the brick has lost its lead"));
+  return store_mark();
+}
+
+/// The caller has locked `storing_`. Suspends.
+Errno Lead::store_mark() {
+  if (!unstored_) return Errno::ok;
+  const LeadMark mark = *unstored_;
+  const Errno stored = offload([&] { return file_.write(mark); }, Priority::high);
+  if (!std::exchange(has_store_failed_, stored != Errno::ok) && has_store_failed_)
+    log_.warning(
+        "cannot write {}: {}; the brick cannot serve alone until it has, so check its disk",
+        file_.path(), describe(stored));
+  if (has_store_failed_) return stored;
+  if (mark_.role == Role::leads && mark.is_waiting())
+    log_.warning("the brick has lost its lead, because its partner's was forced or is more recent");
+  if (partner_ && !mark.is_unpaired)
+    log_.info("the brick is {} in term {}, whose witness is {}", MarkFile::name_of(mark.role),
+              mark.term.number, mark.witness.host.empty() ? "missing" : mark.witness.host);
+  mark_ = mark;
+  unstored_.reset();
+  are_holds_awaited_ = false;
+  is_consultation_due_ = true;
+  send_soon();
+  review_soon();
+  return Errno::ok;
+}
+
+/// Applies the partner's last notice. Suspends.
+void Lead::follow_partner() {
+  (void)change_mark([this]() -> LeadMark {  // the next review repeats a write that has failed
+    if (!partner_) return {};
+    if (has_older_partner()) return {.term = {}, .witness = {}, .is_unpaired = true};
+    if (!heard_) return mark_;
+    return after_notice(
+        mark_, *heard_,
+        {.is_first = is_first(),
+         .may_wait = blames_partner_ == false && holders_.empty() && restraint_.use_count() == 1,
+         // Nobody could use the consent of a brick that is cut off.
+         .is_stopping = has_stopped_ && is_in_contact(),
+         .has_decided_names = considered_term_ == heard_->mark.term && awaited_changes_.empty()});
+  });
+}
+
 // --- Taking the lead ----------------------------------------------------------------------------
 
-Lead::Restraint Lead::hold_back() {
-  ++demands_;
-  are_holds_awaited_ = false;
-  if (standing_.verdict() != PartnerVerdict::must_wait) send_soon();
-  standing_.hold_back();
-  return restraint_;
+/// Only a leader can begin a term, so the first brick also wants the lead to name another witness.
+bool Lead::wants_lead() const {
+  if (mark_.role != Role::current) return false;
+  if (seekers_ > 0 || blames_partner_ == true || !holders_.empty()) return true;
+  return is_first() && heard_ && heard_->mark.term == mark_.term && !is_stopping_ &&
+         (mark_.term.number == 0 || mark_.witness.node != next_witness().node);
 }
 
-/// Returns when the partner is known to wait, or cannot be told to. The caller has a Restraint.
-void Lead::await_partner() {
-  for (;;) {
-    check_for_pause();
-    if (!partner_ || is_stopping_ || !standing_.mark().is_paired || standing_.is_partner_waiting())
-      return;
-    const Nanos silent_at = heard_at_ + partner_->timeout;
-    const bool is_gone = is_partner_dead() || lane_.now() >= silent_at;
-    if (is_gone && standing_.is_current()) {
-      reached("lead: a brick goes on without an answer from its partner");
-      return standing_.go_on_without_answer();
-    }
-    if (is_gone || (!standing_.is_current() && link_error_ && !is_in_contact())) return;
-    if (changed_.wait(std::min(silent_at, lane_.now() + interval())) == Wake::canceled) return;
-  }
-}
-
-/// Returns whether the brick leads afterwards. Suspends.
-bool Lead::try_to_lead() {
-  check_for_pause();
-  if (standing_.leads() || !standing_.is_current()) return standing_.leads();
-  const Restraint restraint = hold_back();
-  await_partner();
-  if (!standing_.is_current() || !standing_.is_partner_waiting()) return false;
-  if (!standing_.leads()) {
-    reached("lead: a brick takes the lead");
-    standing_.take_lead((lane_.random() >> 1) | 1);
-    log_.info("the brick takes the lead, so its partner must wait until it is healed");
-  }
-  // Without the mark, the brick merely has to wait for its partner after a restart.
-  store_mark();
-  return standing_.leads();
+/// Returns whether the brick leads afterwards. Timeouts decide only whom it asks. Suspends.
+bool Lead::seek_lead() {
+  if (leads()) return true;
+  if (seekers_++ == 0) send_soon();
+  follow_partner();
+  const auto has_outcome = [this] {
+    if (leads() || !is_paired() || is_stopping_) return true;
+    if (unstored_ ? !has_store_failed_ : has_older_partner()) return false;
+    if (!is_in_contact()) return heard_ || link_error_;
+    return heard_->mark.role == Role::leads || (heard_->has_blame && blames_partner_ == true);
+  };
+  changed_.wait_until(has_outcome, lane_.now() + consent_wait);
+  const bool is_refused = is_in_contact() && heard_->has_blame;
+  if (is_paired() && mark_.role == Role::current && !is_refused && !is_stopping_) ask_for_vote();
+  --seekers_;
+  return leads();
 }
 
 Dict Lead::hold(Connection& connection, bool is_needed) {
-  check_for_pause();
-  const auto knows_verdict = [this] {
-    return standing_.is_current() || standing_.is_held_back() || is_stopping_ ||
-           (link_error_ && !is_in_contact());
-  };
-  if (is_needed) changed_.wait_until(knows_verdict, lane_.now() + verdict_wait);
   // While the partner is blamed, a client that reaches both bricks must know which one decides.
-  if (standing_.mark().is_paired && (is_needed || blames_partner_)) try_to_lead();
+  if (is_paired() && (is_needed || blames_partner_ == true || holders_.contains(&connection)))
+    seek_lead();
   Dict reply = state();
-  if (standing_.mark().is_paired && !standing_.leads()) {
+  if (is_paired() && !leads()) {
     if (is_needed) reached("lead: a waiting brick refuses to serve alone");
     release(connection);
     return reply;
   }
   if (!connection.is_open()) return reply;
-  if (holders_.try_emplace(&connection, &connection).second) (void)hold_back();
-  reply.set_uint(lead::term, standing_.mark().term);
+  if (holders_.try_emplace(&connection, &connection).second) {
+    ++demands_;
+    are_holds_awaited_ = false;
+  }
+  const Term term = mark_.term;
+  reply.set_uint(lead::term, is_paired() ? (term.series >> 2) + term.number + 1 : 0);
   if (are_holds_awaited_) reply.set_int(lead::is_awaited, 1);
   return reply;
 }
@@ -127,161 +163,117 @@ void Lead::release(Connection& connection) {
   if (holders_.erase(&connection) != 0) review_soon();
 }
 
-/// A partner that ends its lead says so afterwards. If it has been silent since before the report,
-/// this brick was therefore cut off, and has mistaken that for the partner's death.
-void Lead::report_lead_of_partner(Nanos age) {
-  check_for_pause();
-  // The margin is for the time that the report has spent on its way.
-  if (!standing_.is_current() || lane_.now() - heard_at_ < age + 2 * interval()) return;
-  standing_.record_missed_lead();
-  if (standing_.is_current()) return;
-  reached("lead: a client tells a brick that its partner has led");
-  log_.warning(
-      "the brick waits, because a client has used its partner alone while the two bricks "
-      "had no contact");
-  revoke_holds();
-  review_soon();
-}
-
-/// A client learns of the end of a hold only through its connection.
-void Lead::revoke_holds() {
-  for (const auto& [key, connection] : std::exchange(holders_, {})) {
-    reached("lead: a brick gives up its lead, and disconnects a holder");
-    connection->close(Error(Errno::notconn, brick_.name(), "the brick has given up its lead"));
+Result<Lead::Restraint> Lead::before_xattrop(const Gfid& object, const Dict& operands,
+                                             bool may_refuse) {
+  const BlameWords words = blame_ ? blame_->raised_by(operands) : 0;
+  if (words == 0) return Restraint();
+  if (is_paired() && !seek_lead() && is_paired()) {
+    const Result<Void> forwarded = forward_blame(object, words);
+    if (!forwarded && may_refuse) {
+      reached("lead: a brick without the lead refuses to blame its partner");
+      return fail(Errno::notconn, "server", "the brick neither leads nor reaches its partner");
+    }
   }
-}
-
-Lead::Restraint Lead::before_xattrop(const Dict& operands) {
-  if (!blame_ || !blame_->is_raised_by(operands)) return {};
-  Restraint restraint = hold_back();
+  ++demands_;
+  are_holds_awaited_ = false;
   blames_partner_ = true;
-  await_partner();
-  return restraint;
+  return restraint_;
 }
 
 Result<Void> Lead::force() {
-  if (!standing_.mark().is_paired)
+  if (!is_paired())
     return fail(Errno::inval, "server", "it has no partner for which it would wait");
   if (is_in_contact())
     return fail(Errno::busy, "server", "the other brick of its set is running; let heal finish");
-  const Restraint restraint = hold_back();
-  standing_.force_lead((lane_.random() >> 1) | 1);
+  const Errno stored =
+      change_mark([this] { return after_force(mark_, next_witness(), lane_.random()); });
+  if (stored != Errno::ok) return fail(stored, "server", "it cannot write " + file_.path());
   log_.warning("an administrator has made the brick lead, although it may lack changes");
-  store_mark();
   return Void{};
 }
 
-// --- Ending the wait ----------------------------------------------------------------------------
+// --- Ending the term ----------------------------------------------------------------------------
 
 void Lead::review_regularly() {
   Errno logged = Errno::ok;
   while (!this_fiber::stopping()) {
     is_review_due_ = false;
-    check_for_pause();
-    // The survivor of a death must be able to serve alone after its own restart.
-    if (standing_.mark().is_paired && is_partner_dead()) try_to_lead();
-    store_mark();
-    Result<Void> done = consider_offer();
-    if (done && is_in_contact()) done = judge_partner();
+    const Result<Void> done = review();
     const Errno code = done ? Errno::ok : done.error().code;
     if (std::exchange(logged, code) != code && !done && !is_stopping_)
       log_.warning("cannot find out whether both bricks of the set are current: {}",
                    describe(done.error()));
-    const bool is_settled = standing_.offer() == 0 &&
-                            (standing_.verdict() == PartnerVerdict::is_current || !is_in_contact());
+    follow_partner();
+    // The witness may be down by the time that a client needs this brick.
+    if (is_paired() && mark_.role == Role::current && seems_partner_dead()) ask_for_vote();
+    const bool is_settled =
+        !unstored_ && (!is_in_contact() || (mark_.role == Role::current && !wants_lead()));
     changed_.wait_until([this] { return is_review_due_; },
                         lane_.now() + (is_settled ? idle_review_interval : review_interval));
   }
 }
 
-/// Declares the partner current unless this brick has blame against it, a hold, or a name record
-/// with a promise. Suspends.
-Result<Void> Lead::judge_partner() {
-  const bool is_declared = standing_.verdict() == PartnerVerdict::is_current;
-  if (is_declared && lane_.now() < judged_at_ + idle_review_interval) return Void{};
-  judged_at_ = lane_.now();
-  const std::uint64_t demands = demands_;
-  const bool was_restrained = restraint_.use_count() > 1, was_held = !holders_.empty();
+/// Finds out what keeps this brick from waiting or from entering its partner's term. Ends the term
+/// if the brick leads, and has no blame, no holder and no name record with a promise. Suspends.
+Result<Void> Lead::review() {
   const std::shared_ptr<const PartnerBlame> blame = blame_;
+  if (!blame) return Void{};
+  const bool was_restrained = restraint_.use_count() > 1, was_held = !holders_.empty();
+  const auto is_undisturbed = [this, was_restrained, demands = demands_] {
+    return !was_restrained && demands == demands_;
+  };
   TRY(const bool is_blamed, blame->exists(std::bind_front(&Lead::ask_for_blame, this)));
-  blames_partner_ |= is_blamed;
-  // A hold can be older than the pairing.
-  if (is_blamed || (was_held && standing_.verdict() != PartnerVerdict::must_wait))
-    (void)hold_back();
-  if (is_declared || was_restrained || demands != demands_) return Void{};
-  blames_partner_ = false;
+  if ((is_blamed || is_undisturbed()) && std::exchange(blames_partner_, is_blamed) != is_blamed)
+    send_soon();
+  if (mark_.role == Role::current || !heard_) return Void{};
+  const Term heard_term = heard_->mark.term;
   TRY(const name_votes::OpenRecords records, name_votes::ask_for_open_records(brick_));
+  if (std::exchange(considered_term_, heard_term) != heard_term) awaited_changes_ = records.pending;
+  name_votes::keep_pending(awaited_changes_, records);
+  if (heard_term > mark_.term && !awaited_changes_.empty())
+    reached("lead: an undecided change of names keeps a brick waiting");
+  const auto is_partner_healed = [&] {
+    return mark_.role == Role::leads && !is_blamed && is_undisturbed() && seekers_ == 0 &&
+           is_in_contact() && heard_->mark.term == mark_.term && heard_->mark.is_waiting();
+  };
+  if (!is_partner_healed()) return Void{};
   if (records.has_promise) {
     reached("lead: a vote on a change of names keeps the partner waiting");
-    (void)hold_back();
+    return Void{};
   }
-  if (demands != demands_) return Void{};
   are_holds_awaited_ = true;
   if (was_held) return Void{};
-  standing_.end_lead();
-  store_mark();
-  if (demands != demands_ || may_have_stored_lead_ || !standing_.mark().is_paired) return Void{};
-  invariant(holders_.empty(), "no client relies on a brick alone while its partner is current");
-  standing_.declare_partner_current();
-  send_soon();
+  (void)change_mark([&] {  // the next review repeats a write that has failed
+    if (!is_partner_healed()) return mark_;
+    invariant(holders_.empty(), "no client relies on a brick alone when its term ends");
+    return after_end_of_term(mark_, next_witness(), lane_.random());
+  });
   return Void{};
-}
-
-/// A client may have seen the old names on the partner, so this brick must not decide a change
-/// alone that it has carried out before the offer. Suspends.
-Result<Void> Lead::consider_offer() {
-  const std::uint64_t offer = standing_.offer();
-  if (offer == 0) return Void{};
-  TRY(const name_votes::OpenRecords records, name_votes::ask_for_open_records(brick_));
-  if (std::exchange(considered_offer_, offer) != offer) awaited_changes_ = records.pending;
-  name_votes::keep_pending(awaited_changes_, records);
-  check_for_pause();
-  if (!awaited_changes_.empty())
-    reached("lead: an undecided change of names keeps a brick waiting");
-  if (!awaited_changes_.empty() || standing_.offer() != offer) return Void{};
-  reached("lead: a waiting brick becomes current");
-  standing_.accept_offer();
-  log_.info("the brick is current, so it can serve alone if its partner fails");
-  changed_.notify_all();
-  return Void{};
-}
-
-/// The next review repeats a write that has failed. Suspends.
-void Lead::store_mark() {
-  const Shield shield;
-  const std::lock_guard turn(storing_);
-  const LeadMark mark = standing_.mark();
-  if (mark == stored_ && !has_store_failed_) return;
-  may_have_stored_lead_ |= mark.term != 0;
-  const Errno stored = offload([&] { return file_.write(mark); }, Priority::high);
-  if (!std::exchange(has_store_failed_, stored != Errno::ok) && has_store_failed_)
-    log_.warning("cannot write {}: {}; the brick keeps trying, so check its disk", file_.path(),
-                 describe(stored));
-  if (has_store_failed_) return;
-  stored_ = mark;
-  if (mark.term == 0 && std::exchange(may_have_stored_lead_, false)) send_soon();
 }
 
 // --- Reports ------------------------------------------------------------------------------------
 
-Dict Lead::state() {
-  check_for_pause();
+Dict Lead::state() const {
   Dict state;
   if (!partner_) return state;
   state.set_int(lead::silence, (lane_.now() - heard_at_) / std::chrono::seconds(1));
-  if (standing_.mark().is_paired) state.set_int(lead::is_paired, 1);
-  if (!standing_.is_current()) state.set_int(lead::is_waiting, 1);
-  if (standing_.mark().has_led) state.set_int(lead::has_led, 1);
-  if (standing_.mark().is_forced) state.set_int(lead::is_forced, 1);
-  if (link_error_ && *link_error_ == Errno::nosys) state.set_int(lead::has_older_partner, 1);
+  if (has_older_partner()) state.set_int(lead::has_older_partner, 1);
+  if (!is_paired()) return state;
+  state.set_int(lead::is_paired, 1);
+  const bool may_lead = mark_.role == Role::current && mark_.term.number != 0 && !unstored_ &&
+                        (is_in_contact() || may_get_vote());
+  if (!leads() && !may_lead) state.set_int(lead::is_waiting, 1);
+  if (mark_.has_led) state.set_int(lead::has_led, 1);
+  if (mark_.is_forced) state.set_int(lead::is_forced, 1);
+  if (mark_.role == Role::current && witness_error_) state.set_int(lead::lacks_witness, 1);
   return state;
 }
 
 void Lead::dump(StateDump& out) const {
   if (!partner_) return;
-  const char* paired = standing_.is_current() ? "current" : "waiting";
-  if (standing_.leads()) paired = "leading";
-  out.value("standing", std::string(standing_.mark().is_paired ? paired : "unpaired"));
+  out.value("standing", std::string(is_paired() ? MarkFile::name_of(mark_.role) : "unpaired"));
+  out.value("lead-term", mark_.term.number);
+  out.value("lead-witness", mark_.witness.host);
   out.value("lead-holders", holders_.size());
 }
 

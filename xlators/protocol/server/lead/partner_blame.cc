@@ -28,11 +28,27 @@ bool is_positive(std::string_view word) { return is_nonzero(word) && (word.front
 PartnerBlame::PartnerBlame(Xlator& brick, std::string_view partner)
     : brick_(brick), counter_("trusted.afr." + std::string(partner)) {}
 
-bool PartnerBlame::is_raised_by(const Dict& operands) const {
+BlameWords PartnerBlame::raised_by(const Dict& operands) const {
   const std::string_view added = operands.get_bytes(counter_).value_or("");
+  BlameWords words = 0;
   for (std::size_t word = 0; word < word_count; ++word)
-    if (is_positive(word_of(added, word))) return true;
-  return false;
+    if (is_positive(word_of(added, word))) words |= 1U << word;
+  return words;
+}
+
+Result<Void> PartnerBlame::store(const Gfid& gfid, BlameWords words) const {
+  TRY(const Changelog changelog, read_changelog(gfid));
+  words &= ~changelog.stored_words;
+  if (words == 0) return Void{};
+  std::string added(word_bytes * word_count, '\0');
+  for (std::size_t word = 0; word < word_count; ++word)
+    added[(word + 1) * word_bytes - 1] = static_cast<char>(words >> word & 1U);
+  Call call{.pid = pids::self_heal};
+  Xattrop op{.loc = Loc::of(brick_.inodes().intern(gfid)), .flags = XattropFlags::add32};
+  op.dict.set_bytes(DictKey(counter_), std::move(added));
+  const Result<Xattrop::Reply> reply = brick_.fop(call, op);
+  if (!reply && !is_gone(reply)) return std::unexpected(reply.error());
+  return Void{};
 }
 
 Result<PartnerBlame::Changelog> PartnerBlame::read_changelog(const Gfid& gfid) const {
@@ -48,6 +64,7 @@ Result<PartnerBlame::Changelog> PartnerBlame::read_changelog(const Gfid& gfid) c
   for (std::size_t word = 0; word < word_count; ++word)
     if (is_nonzero(word_of(reply->xdata.get_bytes(counter_).value_or(""), word)))
       changelog.words |= 1U << word;
+  changelog.stored_words = changelog.words;
   // The highest byte of a word of the dirty xattr has the fault mark.
   const std::string_view dirty = reply->xdata.get_bytes(keys::afr_dirty).value_or("");
   changelog.has_split_name = is_positive(word_of(dirty, entry_word).substr(0, 1));

@@ -7,20 +7,33 @@
 #include <string_view>
 
 #include "core/xlator.h"
+#include "protocol/encoding/fields.h"
 
 namespace ashlar::server {
 
 /// The bits 0 to 2 stand for the words of a changelog: data, metadata and entries.
 using BlameWords = std::uint32_t;
 
+/// Blame that a brick without the lead is about to store against the receiver.
+struct ForwardedBlame {
+  std::string pair;  ///< The value of the option ashlar.pair-id.
+  Gfid object;
+  BlameWords words = 0;
+};
+
+void fields(auto& io, encoding::Is<ForwardedBlame> auto& it) { io(it.pair, it.object, it.words); }
+
 /// The functions that return a Result suspend, and fail as the brick does.
 class PartnerBlame {
  public:
-  /// `partner` is the name of the partner's protocol/client.
+  /// `partner` is the name of the blamed brick's protocol/client.
   PartnerBlame(Xlator& brick, std::string_view partner);
 
-  /// Whether an xattrop with these operands blames the partner.
-  bool is_raised_by(const Dict& operands) const;
+  /// The words in which an xattrop with these operands blames the partner.
+  BlameWords raised_by(const Dict& operands) const;
+  /// Raises those of the words that are 0, so that a repetition leaves heal nothing to withdraw. An
+  /// object that the brick lacks needs no blame.
+  Result<Void> store(const Gfid& gfid, BlameWords words) const;
   /// The words in which this brick blames its partner for the object. Entries count only if a name
   /// is in split brain, because heal merges the directory otherwise.
   Result<BlameWords> disputable_words(const Gfid& gfid) const;
@@ -34,6 +47,7 @@ class PartnerBlame {
  private:
   struct Changelog {
     BlameWords words = 0;
+    BlameWords stored_words = 0;  ///< As `words`, but a directory's data word stands for itself.
     bool has_split_name = false;
   };
   Result<Changelog> read_changelog(const Gfid& gfid) const;

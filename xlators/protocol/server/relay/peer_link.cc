@@ -44,6 +44,19 @@ Result<PeerBricks> parse_peer_bricks(std::string_view text, std::string_view nam
   return peers;
 }
 
+Result<Void> with_glusterd(Lane& lane, const std::string& host, const PeerLink::Settings& settings,
+                           Nanos connect_timeout,
+                           const std::function<Result<Void>(Connection&)>& body) {
+  TransportOptions transport = settings.transport;
+  transport.connect_timeout = connect_timeout;
+  if (!settings.sim_name.empty())
+    return with_connection(lane, Endpoint::sim(host + '@' + settings.sim_name), transport, {},
+                           "glusterd", body);
+  if (!transport.tls || !transport.tls->is_credential()) transport.tls = management_credentials();
+  return with_connection(lane, Endpoint::tcp(host, settings.management_port), transport, {},
+                         "glusterd", body);
+}
+
 bool connects_alike(const PeerLink::Settings& a, const PeerLink::Settings& b) {
   return a.username == b.username && a.password == b.password &&
          a.transport.tls == b.transport.tls && a.transport.local_port == b.transport.local_port &&
@@ -99,11 +112,7 @@ Result<std::uint16_t> PeerLink::ask_for_port() {
       port = static_cast<std::uint16_t>(reply.port);
     return Void{};
   };
-  TransportOptions to_glusterd = settings_.transport;
-  if (!to_glusterd.tls || !to_glusterd.tls->is_credential())
-    to_glusterd.tls = management_credentials();
-  TRY_VOID(with_connection(lane_, Endpoint::tcp(peer_.host, settings_.management_port), to_glusterd,
-                           {}, "relay-portmap", query));
+  TRY_VOID(with_glusterd(lane_, peer_.host, settings_, settings_.transport.connect_timeout, query));
   return port;
 }
 

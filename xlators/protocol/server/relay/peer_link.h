@@ -57,7 +57,7 @@ class PeerLink {
   /// errors  notconn · timedout · noent: the peer has not received the part · badmsg · canceled
   /// cost    1 round trip
   Result<Payload> fetch(const PartId& id);
-  /// Calls relay_notice or relay_blame. Suspends.
+  /// Calls one of the procedures from relay_blame on. Suspends.
   /// errors  notconn · timedout · nosys: the brick runs GlusterFS · the brick's
   Result<std::string> ask(std::uint32_t procedure, std::string message, Nanos timeout);
 
@@ -82,6 +82,11 @@ class PeerLink {
   bool has_warned_ = false;
   RpcClient rpc_;
 };
+
+/// Runs `body` on a connection to the glusterd of `host`. Suspends. errors  as with_connection()
+Result<Void> with_glusterd(Lane& lane, const std::string& host, const PeerLink::Settings& settings,
+                           Nanos connect_timeout,
+                           const std::function<Result<Void>(Connection&)>& body);
 
 /// Whether a link with the first settings can serve for the second ones.
 bool connects_alike(const PeerLink::Settings& a, const PeerLink::Settings& b);

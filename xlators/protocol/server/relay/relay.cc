@@ -119,7 +119,7 @@ Result<Payload> Relay::fetch(const PartId& id, std::size_t size) {
 void Relay::serve(IncomingCall& call) {
   if (call.procedure() == relay_login) return serve_login(call);
   if (call.procedure() == relay_fetch) return serve_fetch(call);
-  if (call.procedure() == relay_notice || call.procedure() == relay_blame)
+  if (call.procedure() >= relay_blame && call.procedure() <= relay_forwarded_blame)
     return serve_partner(call);
   call.refuse(onc::AcceptStatus::procedure_unavailable);
 }

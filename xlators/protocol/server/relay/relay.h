@@ -28,7 +28,7 @@ class Relay final : public Program {
   using BrickCheck = std::function<bool(const Applicant&)>;
   /// Fails if the login is meant for another brick.
   using IdCheck = std::function<Result<Void>(const Dict& login)>;
-  /// Serves relay_notice and relay_blame. May suspend.
+  /// Serves the procedures from relay_blame on. May suspend.
   using LeadHandler =
       std::function<Result<std::string>(Connection&, std::uint32_t procedure, std::string_view)>;
 
