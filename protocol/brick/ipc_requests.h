@@ -27,6 +27,7 @@
 #include "protocol/journal.h"
 #include "protocol/mount/unwritten.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/names/record_coverage.h"
 #include "protocol/names/short_gfid.h"
 #include "protocol/quota_keys.h"
 #include "protocol/recovery/checkpoints.h"
@@ -119,6 +120,7 @@ inline constexpr auto table = [] {
       {name_votes::notify_ipc, "report outcomes", writing_client},
       {name_votes::list_ipc, "list name records", any_client},
       {name_votes::progress_ipc, "list pending changes", any_client},
+      {name_votes::coverage_ipc, "query record coverage", any_client},
       {name_votes::open_records_ipc, "list open records", any_client},
       {name_votes::older_clients_ipc, "list older clients", own_process},
       {peer_counts::query_ipc, "query peer counts", any_client},

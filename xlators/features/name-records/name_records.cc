@@ -11,6 +11,7 @@
 #include "protocol/compound/atomic_put.h"
 #include "protocol/fops/gone.h"
 #include "protocol/names/name_votes.h"
+#include "protocol/names/record_coverage.h"
 #include "protocol/previous_release.h"
 #include "xlators/features/name-records/record_table.h"
 #include "xlators/features/name-records/snapshot_hold.h"
@@ -114,10 +115,12 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   Result<Void> init() override {
     TRY_VOID(table_.load(options_.directory));
+    if (options_.has_trash) table_.coverage().interrupt();
     return names_.control_held(held_files::purge_ipc);
   }
   Result<Void> reconfigure(const OptionMap& map) override {
     TRY(const Options fresh, load_options<Options>(map, name()));
+    if (options_.has_trash || fresh.has_trash) table_.coverage().interrupt();
     options_.has_trash = fresh.has_trash;
     return Void{};
   }
@@ -130,6 +133,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
     out.value("records", table_.size());
     out.value("pending", table_.pending().size());
     out.value("rollbacks", table_.rollbacks());
+    out.value("coverage_is_complete", table_.coverage().is_complete() ? 1 : 0);
   }
 
   template <class F>
@@ -170,6 +174,7 @@ class NameRecords final : public EveryFopXlator<NameRecords> {
 
   Ipc::Reply list_glusterfs_clients() const;
   Ipc::Reply list_open_records();
+  void review_coverage();
   void take_decisions(const Call& call, Dict& xdata);
   Result<std::vector<RecordPtr>> select(const Request& request, const Selector& selects);
   Result<Void> wait_for(const Request& request, const std::vector<RecordPtr>& records);
@@ -221,6 +226,14 @@ Ipc::Reply NameRecords::list_open_records() {
   Ipc::Reply reply;
   reply.xdata.set_bytes(message_key, encode(open));
   return reply;
+}
+
+/// The trash and the clients of GlusterFS can make a change without a record at any time. Suspends.
+void NameRecords::review_coverage() {
+  const auto has_session = [&](const auto& one) { return table_.has_session(one.second); };
+  if (options_.has_trash || !std::ranges::all_of(glusterfs_clients_, has_session)) return;
+  table_.coverage().resume_if_healed();
+  (void)table_.flush();  // without the entry, a restart only ends the coverage again
 }
 
 void NameRecords::take_decisions(const Call& call, Dict& xdata) {
@@ -366,6 +379,12 @@ Result<RecordPtr> NameRecords::admit(Request request, Dict& xdata, const Effect&
     if (!waiting.begin()) return in_progress(request, {});
     snapshot_.await_release(wanted->id);
   }
+  // Ashlar's heal only gives a brick what the others have, and leaves the blame until it is done.
+  if (!wanted &&
+      (request.call.pid != pids::self_heal || !table_.has_session(request.call.client))) {
+    reached("name records: a client changes names without a record");
+    table_.coverage().interrupt();
+  }
   if (!wanted || undo->effect.before == undo->effect.after) {
     TRY_VOID(table_.flush());  // a start must not take an earlier record for pending
     return RecordPtr();
@@ -489,7 +508,10 @@ Result<Ipc::Reply> NameRecords::serve(const Request& request, Ipc& op) {
     reply.xdata.set_bytes(message_key, encode(table_.session_of(call.client)));
     reply.xdata.set_int(previous_release::names_with_trash, 1);
   } else if (op.op == list_ipc) {
+    review_coverage();  // the self-heal daemon sends this request once a minute
     reply.xdata.set_bytes(message_key, encode(table_.without_owner()));
+  } else if (op.op == coverage_ipc) {
+    reply.xdata.set_bytes(message_key, encode(table_.coverage().is_complete()));
   } else if (op.op == progress_ipc) {
     reply.xdata.set_bytes(message_key, encode(table_.progress()));
   } else if (op.op == propose_ipc) {

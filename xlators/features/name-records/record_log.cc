@@ -36,16 +36,19 @@ Result<RecordLog::Entries> RecordLog::open(const std::string& path_prefix,
   header_ = {.id = new_id, .epoch_digest = std::hash<std::string>()(cache_epoch)};
   paths_ = {path_prefix + "0", path_prefix + "1"};
   Entries entries;
+  bool has_header = false;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     TRY(const std::vector<std::byte> content, open_file(i));
     Header found;
     std::memcpy(&found, content.data(), sizeof found);
+    has_header |= found.generation != 0;
     if (found.epoch_digest != header_.epoch_digest || found.generation <= header_.generation)
       continue;
     header_ = found;
     entries = parse({reinterpret_cast<const char*>(content.data()) + sizeof found,
                      content.size() - sizeof found});
   }
+  is_first_ = !has_header;
   return entries;
 }
 

@@ -34,6 +34,8 @@ class RecordLog {
   Result<Entries> open(const std::string& path_prefix, const std::string& cache_epoch,
                        std::uint64_t new_id);
   std::uint64_t id() const { return header_.id; }
+  /// Whether open() has found no earlier log, not even an outdated one.
+  bool is_first() const { return is_first_; }
   void add(std::string entry) { unwritten_.push_back(std::move(entry)); }
   /// Writes all entries that were added. cost  1 syscall, or none. Suspends.
   /// errors  the files can be neither written nor removed
@@ -68,6 +70,7 @@ class RecordLog {
   Header header_;
   Entries unwritten_;
   std::size_t end_ = 0, limit_ = 0;
+  bool is_first_ = false;
   State state_ = State::opened;
   Nanos recreate_at_{0};
   Mutex writing_;

@@ -32,6 +32,12 @@ std::string log_entry(const Record& record) {
 
 }  // namespace
 
+RecordTable::RecordTable(Xlator& owner, const LocalNames& names, const Log& log)
+    : owner_(owner),
+      names_(names),
+      log_(log),
+      coverage_(owner, [this](const Record& entry) { file_.add(log_entry(entry)); }) {}
+
 // --- The log ------------------------------------------------------------------------------------
 
 Result<Void> RecordTable::load(const std::string& brick_directory) {
@@ -44,6 +50,7 @@ Result<Void> RecordTable::load(const std::string& brick_directory) {
                describe(loaded.error()));
   while (!pending_.empty()) finish(RecordPtr(pending_.begin()->second));
   records_.clear();
+  coverage_.interrupt();
   file_.start_anew(owner_.lane().random() | 1);
   // A brick on a read-only file system still serves reads. Each change repeats the attempt.
   if (const Result<Void> removed = file_.flush(); !removed)
@@ -56,8 +63,13 @@ Result<Void> RecordTable::read_log(const std::string& path, const std::string& c
   for (const std::string& entry : entries) {
     std::optional<Record> record = decode<Record>(entry);
     if (!record) return fail(Errno::inval, owner_.name(), "a record has an unknown format");
-    store(std::make_shared<Record>(*std::move(record)));
+    if (!coverage_.load(*record)) store(std::make_shared<Record>(*std::move(record)));
   }
+  // A brick that has served before may have been in the middle of a change without a record.
+  if (file_.is_first())
+    coverage_.resume_if_healed();
+  else if (!coverage_.is_complete())
+    coverage_.interrupt();
   for (const RecordPtr& record : pending_ | std::views::values) {
     reached("name records: a brick starts with a pending record");
     TRY(record->is_done, names_.shows(record->undo->effect));
@@ -67,7 +79,7 @@ Result<Void> RecordTable::read_log(const std::string& path, const std::string& c
 }
 
 RecordLog::Entries RecordTable::snapshot() const {
-  RecordLog::Entries entries;
+  RecordLog::Entries entries = {log_entry(coverage_.entry())};
   for (const RecordPtr& record : records_ | std::views::values)
     entries.push_back(log_entry(*record));
   return entries;
@@ -264,6 +276,7 @@ void RecordTable::learn(const Decision& decision) {
   const RecordPtr record = known->second;
   const bool is_new = record->outcome == Outcome::undecided;
   if (is_new) record->outcome = decision.outcome;
+  if (is_new && decision.outcome == Outcome::abandoned) coverage_.interrupt();
   const bool is_due = record->undo && !record->is_running() && !record->is_rolling_back;
   if (is_due && record->is_done && record->outcome != Outcome::aborted) return finish(record);
   if (is_new) store(record);

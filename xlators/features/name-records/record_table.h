@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "xlators/features/name-records/coverage.h"
 #include "xlators/features/name-records/local_names.h"
 #include "xlators/features/name-records/record_log.h"
 
@@ -12,8 +13,7 @@ namespace ashlar::name_votes {
 /// Functions that return a Result may suspend.
 class RecordTable {
  public:
-  RecordTable(Xlator& owner, const LocalNames& names, const Log& log)
-      : owner_(owner), names_(names), log_(log) {}
+  RecordTable(Xlator& owner, const LocalNames& names, const Log& log);
 
   /// Starts without records, and under a new ID, if the log is unusable.
   Result<Void> load(const std::string& brick_directory);
@@ -54,6 +54,8 @@ class RecordTable {
   bool has_promise() const;
   Result<Void> flush() { return file_.flush(); }
 
+  Coverage& coverage() { return coverage_; }
+  const Coverage& coverage() const { return coverage_; }
   const std::map<ChangeId, RecordPtr>& pending() const { return pending_; }
   std::size_t size() const { return records_.size(); }
   std::uint64_t rollbacks() const { return rollbacks_; }
@@ -79,6 +81,7 @@ class RecordTable {
   const LocalNames& names_;
   const Log& log_;
   RecordLog file_{[this] { return snapshot(); }, log_};
+  Coverage coverage_;
   std::map<ChangeId, RecordPtr> records_, pending_;
   std::map<std::uint64_t, Peer> peers_;  ///< By the number of the session.
   Mutex saving_;

@@ -215,7 +215,7 @@ TEST_P(GrantsTest, AReadOnlyGrantChangesNothingOnTheBrick) {
                         "probe receiver",      "query lost writes",    "query peer counts",
                         "report thin arbiter", "list pending changes", "hold lead",
                         "release lead",        "query lead",           "list open records",
-                        "migration support",   "await checkpoint"};
+                        "migration support",   "await checkpoint",     "query record coverage"};
   with_real_brick([&] {
     fill();
     ASSERT_TRUE(brick->reconfigure(brick_spec(admission::Right::read)));

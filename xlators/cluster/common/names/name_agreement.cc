@@ -7,6 +7,7 @@
 
 #include "core/runtime/reached.h"
 #include "protocol/keys.h"
+#include "protocol/names/record_coverage.h"
 #include "protocol/previous_release.h"
 #include "xlators/cluster/common/failed_change.h"
 
@@ -104,6 +105,23 @@ ChildSet NameAgreement::notify(const name_votes::Notice& notice) {
     return Void{};
   });
   return informed;
+}
+
+Result<bool> NameAgreement::do_records_cover(ChildSet children) {
+  if (!is_recording_) return false;
+  const auto ask = [this](std::size_t child) -> Result<bool> {
+    TRY(const name_votes::Session session, session_with(child));
+    if (session.log == 0) return false;
+    const Result<Ipc::Reply> reply = send(child, name_votes::coverage_ipc, 0);
+    if (!reply && is_unanswered(reply.error().code)) return group_.raise(Errno::notconn);
+    return reply && name_votes::find<bool>(reply->xdata).value_or(false);
+  };
+  bool do_all = true;
+  for (const Result<bool>& answer : parallel(children, ask)) {
+    TRY(const bool does, answer);
+    do_all = do_all && does;
+  }
+  return do_all;
 }
 
 // --- Deciding -----------------------------------------------------------------------------------
