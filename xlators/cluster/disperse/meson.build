@@ -15,7 +15,7 @@ disperse_codec_lib = static_library('disperse_codec', 'coding/codec.cc', 'coding
 
 disperse_sources = files(
   'attributes.cc', 'compare.cc', 'data.cc', 'disperse.cc', 'ec_xattrs.cc', 'files.cc', 'fragment.cc', 'group.cc',
-  'group_commit.cc', 'heal/name_recovery.cc',
+  'group_commit.cc', 'heal/name_recovery.cc', 'heal/name_survey.cc',
   'locks.cc', 'lookup.cc', 'lookup_subset.cc', 'names.cc', 'put.cc', 'space.cc', 'stripe_io.cc', 'xattrs.cc',
   'heal/commands.cc', 'heal/data.cc', 'heal/deleted.cc', 'heal/sparse_write.cc', 'heal/directory.cc', 'heal/healer.cc', 'heal/recreated.cc',
   'heal/name.cc', 'heal/name_decision.cc', 'heal/small_file.cc', 'heal/unconfirmed.cc', 'heal/verify.cc',

@@ -13,7 +13,8 @@ replicate_sources = files(
   'recheck.cc', 'lead_hold.cc',
   'heal/settle.cc', 'heal/name_recovery.cc',
   'heal/name/contested_removal.cc', 'heal/name/decision.cc', 'heal/name/heal_name.cc', 'heal/name/propagate.cc',
-  'heal/name/without_gfid.cc', 'non-atomic/interrupted_change.cc', 'non-atomic/trusted.cc',
+  'heal/name/repair.cc', 'heal/name/survey.cc', 'heal/name/without_gfid.cc',
+  'non-atomic/interrupted_change.cc', 'non-atomic/trusted.cc',
   'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/thin_arbiter.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',

@@ -118,7 +118,10 @@ Result<std::optional<Healed>> Healer::heal_directory_locked(Call& call, const In
     TRY(const DifferingNames names, differing_names(call, directory, held.locked()));
     if (names.size() > most) return std::nullopt;
     TRY(const Healed worst, for_each(names, [&](const std::string& entry) {
-          return heal_locked_name(call, held, Loc::of(directory, entry));
+          // heal_names() has run the recovery for all names at once, if it was due.
+          return heal_locked_name(call, held, Loc::of(directory, entry), false)
+              .transform(
+                  [](std::optional<Healed> one) { return one.value_or(Healed::incomplete); });
         }));
     ChildSet right = worst == Healed::incomplete ? ChildSet() : held.locked();
     // A brick that counts as up to date must keep all synced names through a power loss.

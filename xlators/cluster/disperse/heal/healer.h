@@ -120,14 +120,9 @@ class Healer final : public HealWork {
                                                       const Inspection& found, std::size_t most);
 
   // name.cc
-  Result<Healed> heal_locked_name(Call& call, const HeldLock& held, const Loc& place);
-  Result<NameDecision> decide(Call& call, const HeldLock& held, const Loc& place,
-                              const Answers<Lookup>& answers, ChildSet members);
-  Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
-                       const Answers<Lookup>& answers, ChildSet same);
+  Result<std::optional<Healed>> heal_locked_name(Call& call, const HeldLock& held, const Loc& place,
+                                                 bool may_recover);
   Result<Answers<Lookup>> look_at_name(Call& call, const HeldLock& held, const Loc& place);
-  Result<bool> is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
-                               const Lookup::Reply& directory);
   Result<Healed> propagate_name(Call& call, const HeldLock& held, const Loc& place,
                                 const Answers<Lookup>& answers, std::size_t source);
   Result<Void> remove_name(Call& call, std::size_t child, const Loc& place, const Iatt& stat);
@@ -136,6 +131,19 @@ class Healer final : public HealWork {
                                    const Iatt& stat);
   Result<Void> make(Call& call, std::size_t child, const Loc& place, std::size_t source,
                     const Lookup::Reply& right, ChildSet having, bool is_parent_unfilled);
+
+  // name_survey.cc
+  NameState survey_name(const HeldLock& held, const Answers<Lookup>& answers,
+                        bool may_recover) const;
+  Result<NameDecision> decide(Call& call, const HeldLock& held, const Loc& place,
+                              const Answers<Lookup>& answers, NameState& name);
+  Result<NameDecision> decide_by_versions(Call& call, const HeldLock& held,
+                                          const Answers<Lookup>& answers, NameState& name,
+                                          Holders& holders);
+  Holders find_holders(Call& call, const HeldLock& held, const InodePtr& object,
+                       const Answers<Lookup>& answers, ChildSet same);
+  Result<bool> is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
+                               const Lookup::Reply& directory);
 
   // name_recovery.cc
   class Recovery;

@@ -1,10 +1,7 @@
-// Heals one name of a directory: gathers its state, and carries out the decision.
-#include <set>
-
+// Heals one name of a directory: locks it, looks it up, and carries out the decision.
 #include "core/runtime/reached.h"
 #include "protocol/cluster/stray_objects.h"
 #include "protocol/fops/gone.h"
-#include "protocol/names/reserved_names.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/disperse/directory_state.h"
@@ -28,23 +25,29 @@ Result<Healed> Healer::heal_name(const Call& caller, const InodePtr& parent,
   const InodePtr keep = parent;
   Call call = own_call(caller);
   Shield shield;
-  TRY(HeldLockPtr acquired, locks_.acquire(parent, {}, call, false));
-  if (needs_name_recovery(group_, *acquired)) {
-    locks_.release(acquired);
-    TRY_VOID(recover_name(call, Loc::of(parent, entry)));
-    TRY(acquired, locks_.acquire(parent, {}, call, false));
+  const Loc place = Loc::of(parent, entry);
+  for (bool may_recover = true;; may_recover = false) {
+    {
+      TRY(HeldLockPtr acquired, locks_.acquire(parent, {}, call, false));
+      const LockRef held(locks_, std::move(acquired));
+      const Turn turn(good_bricks_.state(*parent).names, Extent::of_names({entry}));
+      TRY(const std::optional<Healed> healed, heal_locked_name(call, *held, place, may_recover));
+      if (healed) return *healed;
+    }
+    TRY_VOID(recover_name(call, place));
   }
-  const LockRef held(locks_, std::move(acquired));
-  const Turn turn(good_bricks_.state(*parent).names, Extent::of_names({entry}));
-  return heal_locked_name(call, *held, Loc::of(parent, entry));
 }
 
-/// Heals one name; the caller holds the directory's lock.
-Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const Loc& place) {
+/// The caller holds the directory's lock. Returns nothing if the caller must release that lock and
+/// run recover_name(), which happens only with `may_recover`.
+Result<std::optional<Healed>> Healer::heal_locked_name(Call& call, const HeldLock& held,
+                                                       const Loc& place, bool may_recover) {
   TRY(const Answers<Lookup> answers, look_at_name(call, held, place));
   const auto stat = [&](std::size_t child) -> const Iatt& { return (*answers[child])->stat; };
-  const ChildSet members = group_.prefer_verified(held.members());
-  if (!group_.is_enough(members)) return Healed::incomplete;
+  NameState name = survey_name(held, answers, may_recover);
+  if (!group_.is_enough(name.members) && !name.evidence.awaits_recovery) return Healed::incomplete;
+  TRY(const NameDecision decision, decide(call, held, place, answers, name));
+  if (decision.action == NameDecision::Action::recover) return std::nullopt;
   const ChildSet gfidless = with_null_gfid(answers), having = succeeded(answers) - gfidless;
   const Gfid gfid = group_.is_enough(having) ? stat(having.front()).gfid : Gfid::null();
   // Such an object must not keep a name of the volume or a directory from being healed.
@@ -52,95 +55,11 @@ Result<Healed> Healer::heal_locked_name(Call& call, const HeldLock& held, const 
   for (const std::size_t child : gfidless)
     if (!is_in_the_way || !group_.wind(child, call, strays::set_aside(place, gfid)))
       TRY_VOID(remove_without_gfid(call, child, place, stat(child)));
-  TRY(const NameDecision decision, decide(call, held, place, answers, members));
   if (decision.action == NameDecision::Action::wait) return Healed::incomplete;
   if (decision.action == NameDecision::Action::keep)
     return propagate_name(call, held, place, answers, decision.named.front());
   for (const std::size_t child : having) TRY_VOID(remove_name(call, child, place, stat(child)));
   return (having | gfidless).empty() ? Healed::clean : Healed::healed;
-}
-
-/// Supplies decide_name() with the facts that it asks for, until it has decided.
-/// cost  0 if the members agree; else 1 to 4 round trips for each object. Suspends.
-/// errors  a brick's
-Result<NameDecision> Healer::decide(Call& call, const HeldLock& held, const Loc& place,
-                                    const Answers<Lookup>& answers, ChildSet members) {
-  const ChildSet outdated = outdated_in(group_, held);
-  NameState name{.objects = std::vector<Identity>(group_.size()),
-                 .needed = group_.needed(),
-                 .members = members,
-                 .down = group_.all() - held.locked(),
-                 .unfilled = unfilled_in(held),
-                 .stale = outdated | behind_in(held, members - outdated),
-                 .awaits_recovery = needs_name_recovery(group_, held)};
-  for (const std::size_t child : succeeded(answers))
-    name.objects[child] = identity_of((*answers[child])->stat);
-  Holders holders;
-  for (;;) {
-    const NameDecision decision = decide_name(name);
-    if (decision.named.empty()) return decision;
-    const Lookup::Reply& found = **answers[decision.named.front()];
-    const InodePtr object = group_.inodes().intern(found.stat);
-    ObjectState& state = name.examined[identity_of(found.stat)];
-    if (decision.action == NameDecision::Action::examine) {
-      holders = find_holders(call, held, object, answers, decision.named);
-      state.holders = holders.all;
-      if (group_.is_enough(holders.all | name.down)) continue;
-      TRY(state.is_new_in_trash,
-          is_new_in_trash(call, held.locked(), decision.named.front(), found));
-      continue;
-    }
-    using enum InterruptedRemoval::Finding;
-    const auto finding =
-        InterruptedRemoval(group_, call, object, holders).review(place, name, decision);
-    if (finding == stays) return decision;
-    if (finding == unknown) return NameDecision{.action = NameDecision::Action::wait};
-    state.is_lost = true;
-  }
-}
-
-/// `same` are the bricks that have the object under the name that was looked up in `answers`.
-/// cost  0 for a directory, else 1 round trip. Suspends.
-Holders Healer::find_holders(Call& call, const HeldLock& held, const InodePtr& object,
-                             const Answers<Lookup>& answers, ChildSet same) {
-  Holders found{.all = same, .answered = same, .xattrs = std::vector<EcXattrs>(group_.size())};
-  if (object->is_dir()) return found;
-  Lookup look{.loc = Loc::of(object)};
-  EcXattrs::request(look.xdata);
-  const ChildSet asked = held.locked() - same;
-  const Answers<Lookup> others = group_.wind_all(asked, call, look);
-  found.all |= asked - without_object(others);
-  found.answered |= succeeded(others);
-  for (const std::size_t child : found.answered)
-    found.xattrs[child] =
-        EcXattrs::read((same.contains(child) ? *answers[child] : *others[child])->xdata);
-  return found;
-}
-
-/// Each brick creates the directories of the trash by itself, without the parent's lock. One that
-/// only `source` has found may therefore belong to a deletion that the others are about to make. It
-/// has no version, and unlike after an interrupted rename, no brick has it under another path.
-/// cost  0 or 2 round trips. Suspends.
-/// errors  a brick's
-Result<bool> Healer::is_new_in_trash(Call& call, ChildSet bricks, std::size_t source,
-                                     const Lookup::Reply& directory) {
-  if (!directory.stat.is_dir() || !EcXattrs::read(directory.xdata).version.is_zero()) return false;
-  constexpr KeyName path_key{"glusterfs.ancestry.path"};
-  const auto ask_path = [&](const Gfid& gfid) {
-    return Getxattr{.loc = Loc::of(group_.inodes().intern(gfid, S_IFDIR)),
-                    .name_ = std::string(path_key.text)};
-  };
-  const auto top = group_.wind(source, call, ask_path(trash::folder_gfid));
-  TRY_VOID(cluster::check_handle_was_read(top));
-  if (!top) return false;  // the trash has never been on
-  const std::string prefix = std::string(top->dict.get_text(path_key).value_or("/")) + '/';
-  const Answers<Getxattr> answers = group_.wind_all(bricks, call, ask_path(directory.stat.gfid));
-  for (const std::size_t child : failed(answers))
-    TRY_VOID(cluster::check_handle_was_read(*answers[child]));
-  std::set<std::string_view> paths;
-  for (const std::size_t child : succeeded(answers))
-    paths.insert((*answers[child])->dict.get_text(path_key).value_or(""));
-  return paths.size() == 1 && paths.begin()->starts_with(prefix);
 }
 
 /// cost  1 round trip. Suspends.

@@ -75,4 +75,13 @@ NameDecision decide_name(const NameState& name) {
   return {.action = remove};
 }
 
+bool do_current_members_differ(const NameState& name) {
+  const ChildSet current = name.members - name.stale;
+  for (const std::size_t holder : current)
+    for (const std::size_t witness : current - name.unfilled)
+      if (!name.objects[holder].gfid.is_null() && name.objects[witness] != name.objects[holder])
+        return true;
+  return false;
+}
+
 }  // namespace ashlar::disperse

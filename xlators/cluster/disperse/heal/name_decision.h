@@ -8,6 +8,7 @@
 
 #include "xlators/cluster/common/child_set.h"
 #include "xlators/cluster/common/identity.h"
+#include "xlators/cluster/common/names/doubt.h"
 
 namespace ashlar::disperse {
 
@@ -32,12 +33,14 @@ struct NameState {
   ChildSet stale = {};     ///< Members that are known to lack changes, in spite of their version.
   bool awaits_recovery = false;  ///< See needs_name_recovery().
   std::map<Identity, ObjectState> examined = {};
+  NameEvidence evidence = {};
 };
 
 struct NameDecision {
   enum class Action : std::uint8_t {
     examine,  ///< The caller must add the object of `named` to NameState::examined, and ask again.
     wait,     ///< The name stays as it is until more bricks are up.
+    recover,  ///< NameRecovery runs without the lock, and heal then decides again.
     remove,   ///< The bricks that have the name lose it.
     keep,     ///< All bricks get the object of `named`.
   };
@@ -50,5 +53,8 @@ struct NameDecision {
 
 /// Decides from the versions and from the number of copies, and sends no request.
 NameDecision decide_name(const NameState& name);
+/// Whether an up-to-date member lacks an object that another one has under the name. Only then can
+/// a decision have `removers`.
+bool do_current_members_differ(const NameState& name);
 
 }  // namespace ashlar::disperse

@@ -41,6 +41,7 @@ class InterruptedRemoval {
 
   /// Reviews the decision to keep the file. cost  0, or as is_decodable(). Suspends.
   Finding review(const Loc& place, const NameState& name, const NameDecision& decision) {
+    assert_may_be_interrupted(name.evidence);
     if (name.objects[decision.named.front()].type != S_IFREG || decision.removers.empty())
       return Finding::stays;
     const Result<bool> is_readable = is_decodable(decision.removers);

@@ -178,8 +178,11 @@ Result<Healed> Healer::heal_batch(Call& call, const InodePtr& directory,
   std::vector<std::string> healed;
   std::vector<std::optional<RenamedFile>> awaited(names.size());
   const auto heal_one = [&](std::size_t i) -> Result<Healed> {
-    const auto outcome =
-        heal_locked_name(call, Loc::of(directory, names[i]), found[i], parent, {}, &awaited[i]);
+    // heal_entries() has run the recovery for all names at once, if it was due.
+    const Result<Healed> outcome =
+        heal_locked_name(call, Loc::of(directory, names[i]), found[i], parent, {}, &awaited[i],
+                         false)
+            .transform([](std::optional<Healed> one) { return one.value_or(Healed::incomplete); });
     if (awaited[i]) return Healed::clean;  // it is healed below, after the unlock
     if (outcome && *outcome <= Healed::healed) healed.push_back(names[i]);
     return outcome;

@@ -232,9 +232,11 @@ class Healer final : public HealWork, private HealSteps {
                                     const HealRequest& request, Awaited awaited);
   Result<Healed> heal_name_after(const Call& caller, const RenamedFile& renamed, const Loc& place,
                                  ChildSet present, const HealRequest& request);
-  Result<Healed> heal_locked_name(Call& call, const Loc& place, const Inspection& found,
-                                  const Inspection& directory, const HealRequest& request,
-                                  Awaited awaited);
+  Result<std::optional<Healed>> heal_locked_name(Call& call, const Loc& place,
+                                                 const Inspection& found,
+                                                 const Inspection& directory,
+                                                 const HealRequest& request, Awaited awaited,
+                                                 bool may_recover);
 };
 
 }  // namespace ashlar::replicate

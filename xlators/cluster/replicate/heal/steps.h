@@ -31,6 +31,7 @@ class HealSteps {
       : group_(engine.group),
         locks_(engine.locks),
         replicas_(engine.replicas),
+        name_agreement_(engine.name_agreement),
         anonymous_(engine.group) {}
 
   Call own_call(const Call& caller) const;
@@ -54,6 +55,7 @@ class HealSteps {
   Group& group_;
   EagerLocks& locks_;
   GoodReplicas& replicas_;
+  NameAgreement& name_agreement_;
   AnonymousInodes anonymous_;
 };
 

@@ -13,6 +13,7 @@ namespace ashlar::replicate {
 /// errors  a child's
 Result<NameDecision> InterruptedChange::review(NameDecision decision) {
   using enum NameDecision::Action;
+  cluster::assert_may_be_interrupted(state_.evidence);
   TRY(decision, review_trust(decision));
   if (decision.action == split_brain) {
     TRY(const auto winner, break_tie(decision.trusted & found_.with_gfid()));

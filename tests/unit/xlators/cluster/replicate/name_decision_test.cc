@@ -64,6 +64,8 @@ std::string decide(const Row& row) {
   switch (decision.action) {
     case NameDecision::Action::wait:
       return "wait";
+    case NameDecision::Action::recover:
+      return "recover";
     case NameDecision::Action::remove:
       return "remove";
     case NameDecision::Action::identify:

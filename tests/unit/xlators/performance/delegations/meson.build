@@ -6,4 +6,4 @@ unit_tests += {'delegation_requests': {'program': 'volumes', 'timeout': 120, 'so
   'cold_disks_test.cc')}}
 unit_tests += {'renames': {'program': 'volumes', 'timeout': 120, 'sources': files(
   'logged_rename_test.cc', 'name_locks_test.cc', 'outdated_graph_test.cc', 'full_disks_test.cc',
-  'atomic_names_test.cc')}}
+  'atomic_names_test.cc', 'name_doubt_test.cc')}}

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "xlators/cluster/common/names/doubt.h"
 #include "xlators/cluster/replicate/heal/split_brain.h"
 
 namespace ashlar::replicate {
@@ -19,14 +20,17 @@ struct NameState {
   ChildSet sources = {};
   /// The stale children whose object no source is known to have removed.
   ChildSet with_unique_object = {};
+  ChildSet contested = {};  ///< Those of them for which is_removal_contested() holds.
   bool keeps_anonymous_inodes = true;
   std::string_view policy = "none";  ///< cluster.favorite-child-policy
   HealRequest request = {};
+  cluster::NameEvidence evidence = {};
 };
 
 struct NameDecision {
   enum class Action : std::uint8_t {
     wait,         ///< The name stays as it is until more children are up.
+    recover,      ///< NameRecovery runs without the lock, and heal then decides again.
     remove,       ///< The children that have the name lose it.
     identify,     ///< The object has no gfid. It is removed, or gets one, and heal decides again.
     keep,         ///< All children get the object of `source`.

@@ -6,19 +6,17 @@
 
 namespace ashlar::replicate {
 
-/// Gathers the state of a locked name for decide_name(), and carries the decision out.
+/// Carries out the decision about a locked name.
 class NameRepair : LockedName {
  public:
   NameRepair(const LockedName& name, const HealWork& work) : LockedName(name), work_(work) {}
 
-  Result<NameState> survey(ChildSet sources, const HealRequest& request);
-  Result<std::optional<Healed>> carry_out(const NameDecision& decision, const HealRequest& request,
+  Result<std::optional<Healed>> carry_out(const NameState& state, const NameDecision& decision,
                                           Awaited awaited);
   Result<Healed> propagate_object(std::size_t source, ChildSet without_gfid);
 
  private:
-  // heal_name.cc
-  Result<ChildSet> with_unique_object(ChildSet sources);
+  // repair.cc
   Result<bool> must_wait(ChildSet keepers, ChildSet renamed_first, Awaited awaited);
   Result<Void> record_name();
   void report_conflict(std::string_view what);
@@ -39,7 +37,6 @@ class NameRepair : LockedName {
                     bool is_there, Dict xdata);
 
   const HealWork& work_;
-  ChildSet contested_;  ///< See is_removal_contested().
 };
 
 }  // namespace ashlar::replicate
