@@ -36,7 +36,7 @@ Result<Void> NameRecovery::recover_name(const Loc& place) {
                                                 describe(place)));
 }
 
-Result<Void> NameRecovery::recover_directory(const InodePtr& directory) {
+Result<std::vector<std::string>> NameRecovery::recover_directory(const InodePtr& directory) {
   constexpr std::size_t names_at_once = 8;
   const Lookup look{.loc = Loc::of(directory)};
   const ChildSet holders = succeeded(group_.wind_all(bricks_, call_, look));
@@ -57,7 +57,7 @@ Result<Void> NameRecovery::recover_directory(const InodePtr& directory) {
     const auto batch = std::span(names).subspan(done, std::min(names_at_once, names.size() - done));
     for (const Result<Void>& recovered : parallel(batch, recover)) TRY_VOID(recovered);
   }
-  return Void{};
+  return names;
 }
 
 /// No client can change a directory that less than a quorum has, so it needs no lock.

@@ -4,6 +4,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "xlators/cluster/common/recovery/name_survey.h"
 
@@ -12,7 +14,7 @@ namespace ashlar::cluster {
 /// After a power loss, up-to-date bricks can differ in their unsynced changes of names, and the
 /// state of each is valid. A mixture is not. This class therefore decides all the names of a
 /// NameSurvey together: it chooses one up-to-date brick, the *reference*, and gives the others its
-/// names. It runs before the ordinary heal of a name, which decides each name by itself.
+/// names. It is the procedure for NameDoubt::power_loss; the others decide each name by itself.
 ///
 /// A translator derives from it, and makes one instance for each heal. See
 /// docs/internals/self-heal.md.
@@ -26,9 +28,10 @@ class NameRecovery {
   /// cost  1 round trip if the bricks agree; about 20 for a rename. Suspends.
   /// errors  again: clients keep changing the names · the bricks'
   Result<Void> recover_name(const Loc& place);
-  /// Recovers all names in the directory, and its own name if a brick lacks it. Suspends.
+  /// Recovers all names in the directory, and its own name if a brick lacks it. Returns the names
+  /// on which the bricks differed, some of which may be left undecided. Suspends.
   /// errors  as recover_name()
-  Result<Void> recover_directory(const InodePtr& directory);
+  Result<std::vector<std::string>> recover_directory(const InodePtr& directory);
 
  protected:
   ~NameRecovery() = default;

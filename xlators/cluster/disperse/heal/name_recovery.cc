@@ -198,7 +198,8 @@ Result<Void> Healer::recover_directory(Call& call, const InodePtr& directory,
   const bool is_due = group_.is_enough(found.alike) ? are_names_in_doubt(group_, found.alike)
                                                     : !group_.unverified().empty();
   if (!is_due && std::ranges::none_of(found.xattrs, &EcXattrs::is_outdated)) return Void{};
-  return Recovery(*this, call).recover_directory(directory);
+  TRY_VOID(Recovery(*this, call).recover_directory(directory));
+  return Void{};
 }
 
 }  // namespace ashlar::disperse

@@ -217,6 +217,7 @@ class Healer final : public HealWork, private HealSteps {
   class Recovery;
   Result<Void> recover_name(Call& call, const Loc& place, ChildSet present);
   Result<Void> recover_directory(Call& call, const InodePtr& directory, ChildSet present);
+  Result<Void> recover_and_merge_names(Call& call, const InodePtr& directory);
 
   // paths.cc
   Result<bool> heal_path(const Call& caller, std::size_t having, std::string_view path,

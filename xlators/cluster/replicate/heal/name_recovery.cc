@@ -1,6 +1,10 @@
 // Replicate's part in the recovery of names after a power loss.
 #include "xlators/cluster/common/recovery/name_recovery.h"
 
+#include <algorithm>
+#include <span>
+
+#include "core/runtime/reached.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/heal/name/repair.h"
 #include "xlators/cluster/replicate/unverified.h"
@@ -102,7 +106,26 @@ Result<Void> Healer::recover_name(Call& call, const Loc& place, ChildSet present
 }
 
 Result<Void> Healer::recover_directory(Call& call, const InodePtr& directory, ChildSet present) {
-  return Recovery(*this, call, present).recover_directory(directory);
+  TRY_VOID(Recovery(*this, call, present).recover_directory(directory));
+  return Void{};
+}
+
+/// The bricks become verified one after another. In between, a verified replica prevails over the
+/// others, so a name that only these have would be removed. This therefore also heals the names
+/// that the recovery leaves. A name that cannot be healed, as on a full disk, must not keep the
+/// bricks unverified.
+/// errors  as NameRecovery::recover_directory()
+Result<Void> Healer::recover_and_merge_names(Call& call, const InodePtr& directory) {
+  constexpr std::size_t batch_max = 16;
+  TRY(const std::vector<std::string> names,
+      Recovery(*this, call, group_.all()).recover_directory(directory));
+  for (std::size_t done = 0; done < names.size(); done += batch_max) {
+    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    const auto batch = std::span(names).subspan(done, std::min(batch_max, names.size() - done));
+    if (heal_batch(call, directory, batch, group_.all(), {}) == Healed::healed)
+      reached("replicate heal: a name is merged before the bricks are verified");
+  }
+  return Void{};
 }
 
 }  // namespace ashlar::replicate

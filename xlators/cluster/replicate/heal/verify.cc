@@ -6,7 +6,7 @@
 namespace ashlar::replicate {
 
 /// Heal does the actual comparison later, by checksums.
-/// cost  up to 4 round trips, and that of recover_directory(). Suspends.
+/// cost  up to 4 round trips, and that of recover_and_merge_names(). Suspends.
 Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   Call call = own_call(caller);
   Lookup op{.loc = Loc::of(inode)};
@@ -37,7 +37,7 @@ Result<Void> Healer::verify_object(const Call& caller, const InodePtr& inode) {
   replicas_.forget(*inode);
   // Once the bricks are verified, nothing shows that their names differ because of a power loss.
   if (stat.is_dir() && are_names_in_doubt(seen, group_.arbiters()))
-    return recover_directory(call, group_.inodes().intern(stat), group_.all());
+    return recover_and_merge_names(call, group_.inodes().intern(stat));
   return Void{};
 }
 
