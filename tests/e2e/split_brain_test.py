@@ -33,14 +33,14 @@ def restart(volume, mount):
     wait_for("heal info", lambda: heal(volume, "info").count("Status: Connected") == len(volume.bricks), poll_s=0.3)
 
 
-def split(volume, mount, names):
+def split(volume, mount, names, of_one_size=()):
     """Writes OLDER to these files on the first brick alone, and then NEWER on the others."""
     for down, text in ((range(1, len(volume.bricks)), OLDER), ([0], NEWER)):
         for index in down:
             volume.kill_brick(index=index)
         for name in names:
             with open(mount / name, "w") as file:
-                file.write(text)
+                file.write(text[:len(NEWER)] if name in of_one_size else text)
                 file.flush()
                 os.fsync(file.fileno())
         restart(volume, mount)
@@ -110,8 +110,7 @@ def test_source_brick_without_a_file_resolves_gfid_split_brains_too(box):
     (mount / "folder").mkdir()
     (mount / "data").write_text("base")
     paths = ["data", "name", "folder/one", "folder/two"]
-    split(volume, mount, paths)
-    (volume.brick / "folder/one").write_text("x" * len(NEWER))
+    split(volume, mount, paths, of_one_size=["folder/one"])
     (mount / "sound").touch()
     source = ("source-brick", volume.brick_name(1))
     for words, text in ((("bigger-file", "/folder/one"), "sizes"), ((*source, "/sound"), "not in split-brain")):
