@@ -129,6 +129,17 @@ def test_no_client_sees_the_damage_of_a_shard(box):
 
 
 @timeout(240)
+def test_a_missing_shard_is_no_hole_while_another_brick_is_down(box):
+    volume, mount = start(box, "replica3", SHARDS)
+    data = write(mount / "file", 12 * MIB)
+    mount.unmount()
+    for shard in (volume.brick / ".shard").glob("*.[12]"):
+        remove_with_handle(shard)
+    volume.kill_brick(index=1)
+    assert (fresh_mount(volume) / "file").read_bytes() == data
+
+
+@timeout(240)
 def test_a_scrub_alone_counts_and_repairs_replicas(box):
     check_scrub(box, "replica3")
 

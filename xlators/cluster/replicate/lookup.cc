@@ -35,9 +35,9 @@ bool has_entry_lock(const Answers<Lookup>& answers) {
   return false;
 }
 
-/// Different objects under a locked name normally mean a change in progress, and the lookup returns
+/// Different answers for a locked name normally mean a change in progress, and the lookup returns
 /// one of them. If they are unchanged after a name heal, they are waiting for a brick instead. The
-/// lock may then be the caller's own, and the caller must not act on a guess.
+/// lock may then be the caller's own or another heal's, and the caller must not act on a guess.
 void forget_locks_if_unchanged(const Answers<Lookup>& before, Answers<Lookup>& now) {
   const ChildSet having = succeeded(now);
   if (having != succeeded(before)) return;
@@ -415,7 +415,7 @@ Result<Lookup::Reply> Replicate::fop(Call& call, Lookup& op) {
     if (!healed && are_names_in_doubt(parent, group_.arbiters())) {
       TRY(good_before, with_name_of_quorum(group_, answers, good_before, healed.error()));
     }
-    if (had_gfids && group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
+    if (group_.up() != group_.all()) forget_locks_if_unchanged(before, answers);
     if (healed == Healed::healed) fill_restored_file(call, parent, answers);
   } else if (differ_in_nlink(op, answers)) {
     names_min = heal_other_names(call, answers);
