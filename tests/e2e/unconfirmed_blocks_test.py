@@ -6,8 +6,9 @@ import random
 
 from lib import kinds
 from lib.bitrot import BLOCK, bitrot, enable, flip, scrub, total
-from lib.case import expect_errno, only_ashlar, quick
+from lib.case import expect_errno, only_ashlar, quick, timeout
 from lib.clones import clone
+from lib.disks import DiskVolume
 from lib.kinds import for_kinds
 from lib.shell import wait_for
 
@@ -201,3 +202,36 @@ def a_tie_of_computed_checksums_is_an_error(box, kind):
     for name, data in files.items():
         (mount / name).write_bytes(data)
     assert_reads(mount_reading(volume, 1), files)
+
+
+def check_synced_file_after_a_power_loss(box, form):
+    volume = DiskVolume.on_disks(box.node(), form, options=[("cluster.brick-restart", "off")])
+    only_ashlar(volume, "has no block checksums")
+    mount = volume.node.mount(volume.node, volume.name)
+    files = {name: random.randbytes(100 * BLOCK) for name in ("flipped", "zeroed")}
+    for name, data in files.items():
+        with open(mount / name, "wb", buffering=0) as file:
+            file.write(data)
+            os.fsync(file.fileno())
+    every_brick = range(len(volume.bricks))
+    volume.lose_power(*every_brick)
+    mount.abandon()
+    volume.disks[0].mount()
+    flip(volume.brick / "flipped", 20 * BLOCK)
+    with open(volume.brick / "zeroed", "r+b") as file:
+        os.pwrite(file.fileno(), bytes(BLOCK), 20 * BLOCK)
+    volume.disks[0].unmount()
+    volume.restore_power(*every_brick)
+    assert_reads(volume.node.mount(volume.node, volume.name), files)
+    volume.wait_until_healed()
+    assert_reads(volume.node.mount(volume.node, volume.name), files)
+
+
+@timeout(200)
+def test_a_synced_file_keeps_its_checksums_through_a_power_loss_beside_an_arbiter(box):
+    check_synced_file_after_a_power_loss(box, "arbiter")
+
+
+@timeout(200)
+def test_a_synced_file_keeps_its_checksums_through_a_power_loss_of_all_fragments(box):
+    check_synced_file_after_a_power_loss(box, "disperse")

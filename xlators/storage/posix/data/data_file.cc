@@ -158,6 +158,27 @@ void record_partial_growth(FileChecksums& file, const Node& node, std::uint64_t 
   file.clear(node, {0, 0});
 }
 
+/// Takes the result of sync_file_range(2).
+Errno write_back_error(int result) {
+  if (result == 0) return Errno::ok;
+  const auto error = static_cast<Errno>(fold_device_error(errno));
+  // A sandbox may not offer the call.
+  return error == Errno::nosys || error == Errno::perm ? Errno::ok : error;
+}
+
+/// The sync of the file then flushes its checksums too. Without them, damage in a synced file would
+/// look like a write that only one disk has kept through a power loss.
+void write_back_checksums(FileChecksums& sums, const Node& node) {
+  constexpr unsigned write_and_wait =
+      SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+  const SharedFd file = sums.checksum_file(node);
+  if (!file) return;
+  const Errno error = write_back_error(::sync_file_range(file->get(), 0, 0, write_and_wait));
+  if (error == Errno::ok) return;
+  const FileChecksums::Lock whole(sums, {});
+  sums.doubt_after(node, error);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<FileChecksums>> DataFile::checksums() const {
@@ -418,6 +439,8 @@ Errno DataFile::allocate(int mode, std::uint64_t offset, std::uint64_t size) con
 }
 
 Errno DataFile::sync(bool is_data_only, const std::function<void(Errno)>& on_failure) const {
+  if (brick_.checksums().epochs().is_enabled())
+    if (const auto file = checksums().value_or(nullptr)) write_back_checksums(*file, node_);
   const Errno synced = node_.sync(is_data_only);
   if (synced == Errno::ok) return synced;
   on_failure(synced);
@@ -439,9 +462,8 @@ void DataFile::check_write_back(const std::function<void(Errno)>& on_failure) co
 }
 
 void DataFile::report_write_back(int result, const std::function<void(Errno)>& on_failure) const {
-  if (result == 0) return;
-  const auto error = static_cast<Errno>(fold_device_error(errno));
-  if (error == Errno::nosys || error == Errno::perm) return;  // a sandbox does not offer the call
+  const Errno error = write_back_error(result);
+  if (error == Errno::ok) return;
   on_failure(error);
   drop_unwritten(error);
 }
