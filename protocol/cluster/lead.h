@@ -31,7 +31,8 @@ inline constexpr std::string_view mark_name = "ashlar-lead";
 
 /// The advice for a brick that waits for a partner which is down.
 inline std::string remedy(std::string_view volume, std::string_view brick) {
-  return "Start the other brick of its set. If that one is lost, 'gluster volume heal " +
+  return "Start the other brick of its set, or repair the link to it. If that one is lost and its "
+         "server is off, 'gluster volume heal " +
          std::string(volume) + " force-lead " + std::string(brick) +
          "' ends the wait, and gives up the changes that only the other brick has";
 }
