@@ -12,11 +12,11 @@
 #include "core/process/daemon.h"
 #include "glusterd/console/listener.h"
 #include "glusterd/container.h"
-#include "glusterd/heal/witnesses.h"
 #include "glusterd/health/health.h"
 #include "glusterd/health/report_metrics.h"
 #include "glusterd/monitor/monitor.h"
 #include "glusterd/notifications/notifications.h"
+#include "glusterd/services/witness/witnesses.h"
 #include "volfiles/option_value.h"
 
 namespace ashlar::glusterd {

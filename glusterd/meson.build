@@ -96,7 +96,7 @@ glusterd_daemon_lib = static_library('ashlar-glusterd-daemon',
   'credentials/refused_hosts.cc', 'credentials/report.cc', 'credentials/survey.cc', 'server/guarded_program.cc',
   'services/recovery/former_brick.cc', 'container.cc',
   'services/network/host_access.cc', 'services/pool_access.cc',
-  'services/network/brick_ports.cc', 'services/network/own_names.cc', 'heal/witnesses.cc',
+  'services/network/brick_ports.cc', 'services/network/own_names.cc', 'services/witness/witnesses.cc',
   override_options: off_data_path,
   cpp_args: [
     '-DASHLAR_VERSION="@0@"'.format(meson.project_version()),

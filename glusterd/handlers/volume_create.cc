@@ -8,7 +8,7 @@
 #include "glusterd/commands/new_replicas.h"
 #include "glusterd/handlers/handlers.h"
 #include "glusterd/handlers/volume_option.h"
-#include "glusterd/heal/witnesses.h"
+#include "glusterd/services/witness/witnesses.h"
 #include "protocol/access/refusals.h"
 
 namespace ashlar::glusterd {

@@ -13,11 +13,11 @@
 
 #include "core/manual.h"
 #include "glusterd/heal/progress.h"
-#include "glusterd/heal/witnesses.h"
 #include "glusterd/health/atomic_names.h"
 #include "glusterd/health/thin_arbiter.h"
 #include "glusterd/monitor/brick_space.h"
 #include "glusterd/services/self_heal.h"
+#include "glusterd/services/witness/witnesses.h"
 #include "glusterd/state/write_quorum.h"
 #include "protocol/cluster/lead.h"
 #include "volfiles/option_value.h"

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <ranges>
 
-#include "glusterd/heal/witnesses.h"
+#include "glusterd/services/witness/witnesses.h"
 #include "glusterd/store/file_ops.h"
 #include "glusterd/store/volfile_set.h"
 #include "protocol/cli_protocol.h"

@@ -3,7 +3,7 @@
 
 The program checks the rules, then the rules with each one changed, and then lists who can write after each failure.
 
-Time is divided into terms. In each term a brick is current, waits, is outdated, is new or leads. Each term has one witness.
+Time is divided into terms, each with one witness. In each term a brick is current, waits, is outdated, is new or leads.
 A notice that a brick has sent can arrive at any later time, several times or never, and so can a request to a witness
 and its answer. That covers every partition and every pause. Bricks and witnesses die and restart any number of times,
 and one brick may lose power while the other has every write. The number of terms has no limit. Further runs have one
@@ -100,7 +100,8 @@ class Run(NamedTuple):
 Steps = Iterator[tuple[str, State]]
 RUNS = (Run("writes, with a witness that moves", witnesses=(0, 1)), Run("a rename", has_rename=True),
         *(Run(event, event=event) for event in (NEW_DISK, REVERT, REINSTALL, FORCE)))
-RUN_OF_CHANGE = {"same-witness": 0, "votes": 1, "pending": 1, "outdated": 2, "new": 2, "record": 4, "unverified": 5, "overtake": 5}
+RUN_OF_CHANGE = {"same-witness": 0, "votes": 1, "pending": 1, "outdated": 2, "new": 2, "record": 4,
+                 "unverified": 5, "overtake": 5}
 
 
 def edit(state: State, i: int, **changes: Any) -> State:
@@ -126,7 +127,8 @@ def renumber(state: State, off: str | None) -> State:
     for i, brick in enumerate(state.bricks):
         state = edit(state, i, mark=brick.mark._replace(term=brick.mark.term - base),
                      sent=frozenset(one._replace(term=one.term - base) for one in brick.sent if one.term >= oldest))
-    return state._replace(votes=tuple((vote[0] - base, vote[1]) if vote and vote[0] >= base else None for vote in state.votes))
+    votes = ((vote[0] - base, vote[1]) if vote and vote[0] >= base else None for vote in state.votes)
+    return state._replace(votes=tuple(votes))
 
 
 def failures(state: State, i: int, run: Run, off: str | None) -> Steps:
@@ -196,7 +198,8 @@ def with_witness(state: State, i: int, off: str | None) -> Steps:
 
 
 def holds_back(brick: Brick, off: str | None) -> bool:
-    return (brick.blames and off != "healed") or (brick.is_held and off != "hold") or (brick.is_promised and off != "votes")
+    return ((brick.blames and off != "healed") or (brick.is_held and off != "hold")
+            or (brick.is_promised and off != "votes"))
 
 
 def between_bricks(state: State, i: int, run: Run, off: str | None) -> Steps:
@@ -266,13 +269,15 @@ def ballots(state: State) -> Steps:
         outcome = latest or (NEW if all(brick.names == NEW for brick in members) else OLD)
         promised = state
         for i, brick in enumerate(state.bricks):
-            promised = edit(promised, i, is_promised=brick.is_promised or i in quorum, vote=(min(brick.vote[0], 1), brick.vote[1]))
+            promised = edit(promised, i, is_promised=brick.is_promised or i in quorum,
+                            vote=(min(brick.vote[0], 1), brick.vote[1]))
         who = " and ".join(NAMES[i] for i in quorum)
         voted = promised
         for i in quorum:
             voted = edit(voted, i, vote=(2, outcome))
             if len(quorum) == 2:
-                yield f"a client proposes the {outcome} names to {who}, and only {NAMES[i]} votes", edit(promised, i, vote=(2, outcome))
+                yield (f"a client proposes the {outcome} names to {who}, and only {NAMES[i]} votes",
+                       edit(promised, i, vote=(2, outcome)))
             elif outcome == NEW and not latest:
                 voted = edit(voted, i, blames=True)
         yield f"a client decides for the {outcome} names on {who}", decide(voted, outcome)
@@ -309,7 +314,8 @@ def successors(state: State, run: Run, off: str | None) -> Iterator[tuple[bool, 
         groups = [(False, failures(state, i, run, off)), (False, with_witness(state, i, off)),
                   (False, rare_event(state, i, run, off))]
         if brick.is_up:
-            groups += [(True, between_bricks(state, i, run, off)), (True, clients_and_heal(state, i, run, off)), (True, rename(state, i))]
+            groups += [(True, between_bricks(state, i, run, off)), (True, clients_and_heal(state, i, run, off)),
+                       (True, rename(state, i))]
         else:
             groups.append((True, iter([("starts", edit(state, i, is_up=True))])))
         for is_repair, steps in groups:
@@ -327,7 +333,8 @@ def violation(state: State, off: str | None) -> str | None:
         if brick.is_held and brick.lacks and not brick.is_given_up:
             return f"{name} serves old data"
     # A changed rule must do harm that a client sees.
-    do_both_lead = all(brick.mark.role == LEADS and not brick.is_given_up and not brick.is_new for brick in state.bricks)
+    do_both_lead = all(brick.mark.role == LEADS and not brick.is_given_up and not brick.is_new
+                       for brick in state.bricks)
     return "both bricks lead" if do_both_lead and off in (None, "unverified") else None
 
 
@@ -397,9 +404,11 @@ def print_availability() -> None:
             ("A's process or disk fails", 0, False, (1,), (1,)), ("B's process or disk fails", 1, False, (0,), (0,)),
             ("A's server is shut down", 0, True, (1,), ()), ("B's server is shut down", 1, True, (0,), (0,)),
             ("A's server loses power", 0, False, (1,), ()), ("B's server loses power", 1, False, (0,), (0,)),
-            ("A's server loses its link", None, False, (1,), (0,)), ("B's server loses its link", None, False, (0,), (0,)),
+            ("A's server loses its link", None, False, (1,), (0,)),
+            ("B's server loses its link", None, False, (0,), (0,)),
             ("only the two servers lose contact", None, False, (0, 1), (0,))):
-        print(f"{event:44}{writers(down, has_handed_over, reach_third):26}{writers(down, has_handed_over, reach_first)}")
+        third, first = (writers(down, has_handed_over, reach) for reach in (reach_third, reach_first))
+        print(f"{event:44}{third:26}{first}")
 
 
 def report(title: str, count: int, steps: list[str] | None, must_fail: bool) -> bool:

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "protocol/encoding/big_endian.h"
+#include "protocol/names/name_votes.h"
 #include "rpc/client.h"
 #include "rpc/server.h"
 #include "rpc/witness/witness.h"

@@ -11,7 +11,7 @@
 namespace ashlar::server {
 namespace {
 
-/// How long a brick waits for the consent of a partner that seems to run, before it asks the witness.
+/// How long a brick waits for the consent of a running partner before it asks the witness.
 constexpr Nanos consent_wait = std::chrono::seconds(2);
 constexpr Nanos review_interval = std::chrono::milliseconds(500);
 /// A current brick reviews only for blame that no client has sent, such as glusterd's.

@@ -1,5 +1,5 @@
 // Lists the nodes that can be the witness of a set, and admits its bricks to this node's witness.
-#include "glusterd/heal/witnesses.h"
+#include "glusterd/services/witness/witnesses.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
