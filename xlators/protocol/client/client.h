@@ -227,6 +227,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   bool attempt_failed(const Error& error);
   void set_child_up(bool is_up);
   Nanos reconnect_wait() const;
+  Result<Void> check_locks_are_kept(const Call& call, bool is_repeated) const;
   Nanos wait_after(Nanos silence) const;
 
   Options options_;

@@ -276,6 +276,17 @@ Result<typename F::Reply> ProtocolClient::lock_until_deadline(const Call& call, 
   return raise(wake == Wake::canceled ? Errno::canceled : Errno::timedout);
 }
 
+/// A request can wait in this client until its connection has been replaced. Replicate and disperse
+/// have lost their locks by then, and would record no blame for it.
+Result<Void> ProtocolClient::check_locks_are_kept(const Call& call, bool is_repeated) const {
+  if (is_repeated && reconnect_wait() == Nanos(0)) {
+    reached("client: a request that has outlasted its connection is not sent again");
+    return raise(Errno::notconn, "the connection was lost while the request was waiting");
+  }
+  if (connected_at_ <= call.locks_since) return Void{};
+  return raise(Errno::notconn, "the caller's locks were lost with an earlier connection");
+}
+
 template <class F>
 Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in_doubt) {
   // A released lock must not be reclaimed, even if the brick never receives this request.
@@ -287,8 +298,7 @@ Result<typename F::Reply> ProtocolClient::deliver(Call& call, F& op, bool& is_in
     // While a new connection is still reopening files, it may have reclaimed the lock already.
     const bool follows_reclaim = released && session_ && session_->is_open();
     TRY(const ConnectionPtr connection, follows_reclaim ? session_ : usable(call));
-    if (connected_at_ > call.locks_since)
-      return raise(Errno::notconn, "the caller's locks were lost with an earlier connection");
+    TRY_VOID(check_locks_are_kept(call, attempt > 0 && !released));
     if constexpr (VerifiedBeforeResend<F> || std::same_as<F, Write>) {
       if (is_in_doubt && is_logged(op)) {
         auto resolved = resolve_lost_reply(connection, call, op, claim);
