@@ -264,6 +264,7 @@ class ModelHistory {
   void return_after_isolation() {
     if (!settle(cluster_)) return;
     close_files();
+    if (!settle(cluster_)) return;  // a flush that fails on one brick gives the other the lead
     ++cluster_.fault_phases;
     cluster_.may_be_behind = true;
     cluster_.lock_model.expect_losses();
