@@ -272,7 +272,7 @@ TEST_F(LeadTest, OnlyOneBrickLeadsIfBothWait) {
       start(brick);
       records(brick).names.has_promise = true;
     }
-    set_apart(false);
+    set_cut("host1@host0", false);  // the second brick learns first that both wait
     EXPECT_EQ(roles(), "leading waiting");
     EXPECT_FALSE(mark(1).has_led);
   });
