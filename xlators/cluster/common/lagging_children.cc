@@ -86,6 +86,10 @@ Result<Void> LaggingChildren::check_others(ChildSet lagging) {
     return (children & group_.up()) - lagging - reported_within(timeout_);
   };
   if (hooks_.refresh) hooks_.refresh();
+  // The third party may have refused these children long ago, and nothing else would ask it again.
+  if (const ChildSet rest = witnesses_among(group_.all());
+      !can_work_with(rest) && hooks_.obtain_vote && hooks_.obtain_vote(rest) && can_work_with(rest))
+    reached("a client gets a vote that was refused earlier");
   TRY_VOID(check_witnesses(witnesses_among(group_.all()), lagging));
   const Sessions sessions = group_.sessions();
   Evidence evidence = ask_witnesses(witnesses_among(group_.all()));
