@@ -156,7 +156,10 @@ Result<Iatt> Target::iatt_after_io(const Call& call, std::uint32_t flags) const 
       is_from_slow_clock({.sec = posix_.brick_->now_s()}, old->mtime))
     flags |= Mdata::replaces_mtime;
   if (flags && settings_.options.ctime) object_.times.advance(node_, flags, call.time);
-  return iatt_now();
+  TRY(const Iatt after, iatt_now());
+  // The checksums' xattr has the new length, and a sync of the data must make that durable too.
+  if (std::cmp_not_equal(after.size, before_.st_size)) object_.xattr_changes.record_change();
+  return after;
 }
 
 }  // namespace ashlar::posix

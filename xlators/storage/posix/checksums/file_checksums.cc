@@ -390,11 +390,14 @@ Errno FileChecksums::store_zeros(const Node& node, Blocks blocks) {
                                                              : stored;
 }
 
-/// A new last block has zeros until put() says otherwise.
+/// A new last block has zeros until put() says otherwise. The length also follows a change whose
+/// stamp a failed checkpoint has just invalidated, because the brick cuts off what lies beyond it.
 void FileChecksums::set_length(std::uint64_t length, bool is_truncation) {
   const std::lock_guard lock(mutex_);
   const bool grows = record_.length_plus_one != 0 && length >= record_.length_plus_one;
-  if (covered_blocks() != Blocks::infinity || !(grows || is_truncation)) return;
+  const bool keeps_length =
+      record_.renewed_up_to == 0 && owner_.epochs().is_of_generation(record_.stamp);
+  if (!keeps_length || !(grows || is_truncation)) return;
   const std::optional<std::uint64_t> tail = record_.tail_block();
   const bool had_length = record_.length_plus_one != 0;
   if (std::exchange(record_.length_plus_one, length + 1) != length + 1) is_stored_ = false;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/runtime/reached.h"
 #include "xlators/storage/posix/checksums/file_checksums.h"
 
 namespace ashlar::posix {
@@ -42,11 +43,17 @@ void allocate_lost_blocks(const Node& node, const std::vector<bitrot::Blocks>& l
       return;
 }
 
+/// A power loss can undo the growth of a file and keep the record of it. The opposite leaves only
+/// bytes that no sync has covered, and these cannot be told from bytes that a fault has added.
+bool allows_in_doubt(const Epochs& epochs, const ChecksumRecord& record, std::uint64_t size) {
+  return !epochs.is_of_generation(record.stamp) || !record.has_surplus(size);
+}
+
 }  // namespace
 
 bool FileChecksums::allows(std::uint64_t size) const {
   if (!is_loaded_) return false;
-  if (covered_blocks() != Blocks::infinity) return true;
+  if (covered_blocks() != Blocks::infinity) return allows_in_doubt(owner_.epochs(), record_, size);
   return record_.length_plus_one == 0 ? is_end_checked_ : record_.length_plus_one == size + 1;
 }
 
@@ -58,8 +65,8 @@ bool FileChecksums::is_known_to_have(std::uint64_t size) {
 Result<bool> FileChecksums::xattr_allows(const Epochs& epochs, const Node& node,
                                          std::uint64_t size) {
   TRY(const Record record, read_record(node));
-  return record.length_plus_one == size + 1 || record.renewed_up_to != 0 ||
-         !epochs.is_valid(record.stamp);
+  if (!epochs.is_valid(record.stamp)) return allows_in_doubt(epochs, record, size);
+  return record.length_plus_one == size + 1 || record.renewed_up_to != 0;
 }
 
 Result<std::vector<bitrot::Blocks>> FileChecksums::find_data(const Node& node, Blocks blocks,
@@ -91,7 +98,7 @@ Result<std::vector<bitrot::Blocks>> FileChecksums::find_data(const Node& node, B
   return found;
 }
 
-/// Data beyond `length` was not written through the volume, but it is saved before it is cut off.
+/// No sync has covered the data beyond `length`, but it is saved before it is cut off.
 Errno FileChecksums::change_length(const Node& node, std::uint64_t size,
                                    std::uint64_t length) const {
   const Descriptor file(
@@ -125,6 +132,7 @@ Errno FileChecksums::restore_length(const Node& node, struct stat& st) {
   if (const Errno loaded = load(node); loaded != Errno::ok) return loaded;
   if (allows(size)) return Errno::ok;
   const bool has_length = record_.length_plus_one != 0;
+  const bool may_be_interrupted = covered_blocks() != Blocks::infinity;
   std::uint64_t length = has_length ? record_.length_plus_one - 1 : size;
   lock.unlock();
   const std::uint64_t first =
@@ -142,8 +150,12 @@ Errno FileChecksums::restore_length(const Node& node, struct stat& st) {
       return Errno::io;
     }
     allocate_lost_blocks(node, *lost);
-    if (lost->empty()) owner_.damage().count_repair();
-    if (lost->empty()) owner_.on_corrupt(gfid_);
+    if (may_be_interrupted) {
+      reached("brick: bytes beyond the recorded length are cut off after a power loss");
+    } else if (lost->empty()) {
+      owner_.damage().count_repair();
+      owner_.on_corrupt(gfid_);
+    }
   }
   lock.lock();
   is_end_checked_ = true;

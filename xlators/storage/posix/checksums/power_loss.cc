@@ -17,6 +17,9 @@ Errno doubt_checksums_of(Checksums& checksums, const Gfid& gfid) {
   struct stat st{};
   if (const Errno found = handle.stat(st); found != Errno::ok || !S_ISREG(st.st_mode))
     return ignore_error(Errno::noent, found);
+  // The length is not recorded while the checksums are in doubt.
+  if (const Errno checked = checksums.check_length(gfid, handle, st); checked != Errno::ok)
+    return checked;
   const std::shared_ptr<FileChecksums> file = checksums.of(gfid, st.st_ino);
   const FileChecksums::Lock whole(*file, {});
   return ignore_error(Errno::noent, file->doubt(handle));

@@ -42,6 +42,7 @@ void decode_long_form(RecordReader& in, ChecksumRecord& record) {
   if ((record.stamp.epoch & long_form_with_length) != 0)
     record.length_plus_one = in.take<std::uint64_t>();
   record.stamp.epoch &= ~(long_form_with_length | short_form);
+  record.is_long_form = true;
   record.sums = in.take<HeadSums>();
   record.has_file = in.take<std::uint64_t>() != 0;
   record.renewed_up_to = in.take<std::uint64_t>();

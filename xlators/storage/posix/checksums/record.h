@@ -48,7 +48,13 @@ struct ChecksumRecord {
   bool has_hints = false;
   /// The checksums were computed from what clients wrote, or compared with the other bricks.
   bool is_confirmed = false;
+  /// Release 0.5.0 or an earlier one has written the record, and did not sync it with the data.
+  bool is_long_form = false;
 
+  /// Whether no power loss leaves promised data beyond the recorded length, and the file has more.
+  bool has_surplus(std::uint64_t size) const {
+    return !is_long_form && length_plus_one != 0 && size >= length_plus_one;
+  }
   /// The last block, if the file ends within it and the checksum file has its checksum.
   std::optional<std::uint64_t> tail_block() const;
 

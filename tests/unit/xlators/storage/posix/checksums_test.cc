@@ -623,6 +623,24 @@ TEST_F(ChecksumsTest, TheSurplusOfALengthenedFileIsSavedAndNotServed) {
   EXPECT_EQ(saved, "wrong");
 }
 
+TEST_F(ChecksumsTest, APowerLossCanShortenAFileButNotLengthenIt) {
+  const std::string content = noise(20 * block + 100);
+  serve_and_lose_power([&] {
+    await("renewing", 0);
+    for (const char* name : {"read", "unread", "short"}) make(name, content);
+  });
+  for (const char* name : {"read", "unread"}) std::ofstream(path(name), std::ios::app) << "wrong";
+  resize("short", 10 * block);
+  serve([&] {
+    EXPECT_TRUE(read(open("read"), 0, 1 << 20) == content);
+    await("renewing", 0);
+    EXPECT_EQ(stat_of(path("unread")).st_size, content.size());
+    EXPECT_TRUE(read(open("short"), 0, 1 << 20) == content.substr(0, 10 * block));
+    EXPECT_EQ(status("repaired_blocks"), 0) << "an interrupted append has the same effect";
+    EXPECT_EQ(status("damaged_files"), 0);
+  });
+}
+
 TEST_F(ChecksumsTest, SeekDoesNotTakeLostBlocksForAHole) {
   serve([&] {
     const FdPtr fd = make("f", noise(block));
