@@ -139,6 +139,41 @@ def test_a_missing_shard_is_no_hole_while_another_brick_is_down(box):
     assert (fresh_mount(volume) / "file").read_bytes() == data
 
 
+def check_loss_beside_a_new_disk(box, form):
+    """The replaced disk had the last replica of a file and of a shard, or a fragment that they need."""
+    volume, mount = start(box, form, SHARDS)
+    write(mount / "small", 5000)
+    write(mount / "large", 9 * MIB)
+    intact = write(mount / "intact", 5000)
+    mount.unmount()
+    wait_for("clean bricks", lambda: pending_heals(volume) == 0, poll_s=0.5)
+    for path in (volume.brick / "small", *(volume.brick / ".shard").glob("*.1")):
+        remove_with_handle(path)
+    old = volume.brick_name(1)
+    volume.bricks = [volume.brick, volume.bricks[1].with_name("new"), *volume.bricks[2:]]
+    volume.node.gluster("volume", "replace-brick", volume.name, old, volume.brick_name(1), "commit", "force")
+    for daemon in ("disable", "enable"):
+        volume.node.gluster("volume", "heal", volume.name, daemon)
+        if daemon == "enable":
+            wait_for("the heal", lambda: list(volume.bricks[1].glob(".shard/*.2")), poll_s=0.5)
+        mount = fresh_mount(volume)
+        assert (mount / "intact").read_bytes() == intact
+        for name in ("small", "large"):
+            expect_errno(errno.EIO, (mount / name).read_bytes)
+    assert pending_heals(volume) > 0
+    for name in ("small", "large"):
+        (mount / name).unlink()
+    wait_for("clean bricks", lambda: pending_heals(volume) == 0, poll_s=0.5)
+
+
+def test_a_file_that_only_the_arbiter_has_kept_is_an_error(box):
+    check_loss_beside_a_new_disk(box, "arbiter")
+
+
+def test_a_file_that_has_kept_too_few_fragments_is_an_error(box):
+    check_loss_beside_a_new_disk(box, "disperse")
+
+
 @timeout(240)
 def test_a_scrub_alone_counts_and_repairs_replicas(box):
     check_scrub(box, "replica3")

@@ -12,7 +12,7 @@ Disperse::Disperse(Setup setup, Options options)
       good_bricks_(group_),
       locks_(group_, good_bricks_, nursery_),
       io_(group_),
-      healer_(group_, good_bricks_, locks_, io_),
+      healer_(group_, good_bricks_, locks_, io_, name_agreement_),
       daemon_(group_, healer_, nursery_),
       heals_(nursery_),
       status_(group_, {.is_available = [this](ChildSet up) { return group_.is_enough(up); },

@@ -537,6 +537,7 @@ Result<Lookup::Reply> Disperse::merge_replies(Call& call, const Lookup& op,
     // An interrupted change may have the latest version. Taking the lock rolls it back; if that
     // fails, the latest version still counts.
     (void)attributes(call, inode);
+    asked_at = good_bricks_.epoch();
     answers = send_lookup(call, op);
     having &= succeeded(answers);
     if (!group_.is_enough(having)) return std::unexpected(group_.relevant_error(answers));

@@ -52,8 +52,11 @@ Result<bool> Coverage::may_list_directory(KeyName index) const {
   const std::optional<Gfid> gfid = found.dict.get_gfid(index);
   if (!gfid || gfid->is_null()) return true;
   Opendir open{.loc = Loc::of(owner_.inodes().intern(*gfid, S_IFDIR))};
-  TRY(const Opendir::Reply opened, child.fop(call, open));
-  Readdir list{.fd = opened.fd, .size = listing_bytes_max};
+  const Result<Opendir::Reply> opened = child.fop(call, open);
+  // The brick of a dispersed volume has only the other index.
+  if (!opened && opened.error() == Errno::noent) return index.text != index_keys::dirty_list.text;
+  if (!opened) return std::unexpected(opened.error());
+  Readdir list{.fd = opened->fd, .size = listing_bytes_max};
   list.xdata.set_int(keys::get_gfid_type, 1);
   TRY(const Readdir::Reply listed, child.fop(call, list));
   return !listed.at_end || std::ranges::any_of(listed.entries, [](const DirEntry& one) {

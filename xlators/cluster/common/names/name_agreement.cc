@@ -107,21 +107,19 @@ ChildSet NameAgreement::notify(const name_votes::Notice& notice) {
   return informed;
 }
 
-Result<bool> NameAgreement::do_records_cover(ChildSet children) {
-  if (!is_recording_) return false;
-  const auto ask = [this](std::size_t child) -> Result<bool> {
+Result<ChildSet> NameAgreement::covered_by_records(ChildSet children) {
+  ChildSet covered;
+  if (!is_recording_) return covered;
+  const auto ask = [&](std::size_t child) -> Result<Void> {
     TRY(const name_votes::Session session, session_with(child));
-    if (session.log == 0) return false;
+    if (session.log == 0) return Void{};
     const Result<Ipc::Reply> reply = send(child, name_votes::coverage_ipc, 0);
     if (!reply && is_unanswered(reply.error().code)) return group_.raise(Errno::notconn);
-    return reply && name_votes::find<bool>(reply->xdata).value_or(false);
+    if (reply && name_votes::find<bool>(reply->xdata).value_or(false)) covered.add(child);
+    return Void{};
   };
-  bool do_all = true;
-  for (const Result<bool>& answer : parallel(children, ask)) {
-    TRY(const bool does, answer);
-    do_all = do_all && does;
-  }
-  return do_all;
+  for (const Result<Void>& answer : parallel(children, ask)) TRY_VOID(answer);
+  return covered;
 }
 
 // --- Deciding -----------------------------------------------------------------------------------

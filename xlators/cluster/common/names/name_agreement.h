@@ -35,10 +35,10 @@ class NameAgreement final : public UndecidedNames {
   void start_collecting();
   /// Tells the bricks all outcomes, and has them remove the records. Suspends.
   void catch_up();
-  /// Whether each of these bricks confirms that it has no unhealed change without a record.
+  /// Returns those of these bricks that confirm that they have no unhealed change without a record.
   /// cost  1 round trip, or 0 if this client records no changes. Suspends.
   /// errors  notconn: a brick has not answered
-  Result<bool> do_records_cover(ChildSet children);
+  Result<ChildSet> covered_by_records(ChildSet children);
 
   void prepare(std::size_t child, Dict& xdata, bool concerns_names, bool reaches_brick,
                const Rejection& previous) override;

@@ -5,6 +5,7 @@
 
 #include "xlators/cluster/common/heal/anonymous_inodes.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/common/names/name_agreement.h"
 #include "xlators/cluster/disperse/non-atomic/interrupted_removal.h"
 #include "xlators/cluster/disperse/stripe_io.h"
 #include "xlators/cluster/disperse/transaction/lock_policy.h"
@@ -15,8 +16,14 @@ namespace ashlar::disperse {
 /// the self-heal daemon use it. See docs/internals/self-heal.md.
 class Healer final : public HealWork {
  public:
-  Healer(Group& group, GoodBricks& good_bricks, EagerLocks& locks, StripeIo& io)
-      : group_(group), good_bricks_(good_bricks), locks_(locks), io_(io), anonymous_(group) {}
+  Healer(Group& group, GoodBricks& good_bricks, EagerLocks& locks, StripeIo& io,
+         NameAgreement& name_agreement)
+      : group_(group),
+        good_bricks_(good_bricks),
+        locks_(locks),
+        io_(io),
+        name_agreement_(name_agreement),
+        anonymous_(group) {}
 
   /// Heals everything that the object needs.
   /// cost  1 round trip if it needs nothing. Suspends.
@@ -135,6 +142,7 @@ class Healer final : public HealWork {
   // name_survey.cc
   NameState survey_name(const HeldLock& held, const Answers<Lookup>& answers,
                         bool may_recover) const;
+  Result<Void> look_for_damage(const HeldLock& held, NameState& name);
   Result<NameDecision> decide(Call& call, const HeldLock& held, const Loc& place,
                               const Answers<Lookup>& answers, NameState& name);
   Result<NameDecision> decide_by_versions(Call& call, const HeldLock& held,
@@ -175,6 +183,7 @@ class Healer final : public HealWork {
   GoodBricks& good_bricks_;
   EagerLocks& locks_;
   StripeIo& io_;
+  NameAgreement& name_agreement_;
   AnonymousInodes anonymous_;
 };
 

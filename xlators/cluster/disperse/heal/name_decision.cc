@@ -58,8 +58,9 @@ NameDecision decide_name(const NameState& name) {
 
     // 4. An object stays if enough bricks have it. A directory can be restored from one brick, so
     // it also stays if too few bricks lack it for a removal to have been acknowledged. If no
-    // up-to-date brick lacks it, the disks that were replaced count too, because they may return.
-    const ChildSet witnesses = current & filled;
+    // up-to-date brick can have removed it, the disks that were replaced count too, because they
+    // may return.
+    const ChildSet witnesses = current & filled & (name.differs_by_damage ? named : filled);
     const bool may_be_on_old_disks = !witnesses.empty() && named.contains(witnesses) &&
                                      is_enough(holders | name.down | name.unfilled);
     const bool stays = may_exist || may_be_on_old_disks ||

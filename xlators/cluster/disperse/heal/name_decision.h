@@ -32,6 +32,8 @@ struct NameState {
   ChildSet unfilled = {};  ///< New disks, which may still lack any name.
   ChildSet stale = {};     ///< Members that are known to lack changes, in spite of their version.
   bool awaits_recovery = false;  ///< See needs_name_recovery().
+  /// Every change had a record, so a member that lacks an object has lost it through damage.
+  bool differs_by_damage = false;
   std::map<Identity, ObjectState> examined = {};
   NameEvidence evidence = {};
 };

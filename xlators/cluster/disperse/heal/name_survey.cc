@@ -11,8 +11,8 @@
 
 namespace ashlar::disperse {
 
-/// Heal need not ask the bricks whether each change had a record. One without a record matters only
-/// if it has reached some members and not others, and the lookups show that.
+/// The survey need not ask the bricks whether each change had a record. One without a record matters
+/// only if it has reached some members and not others, and the lookups show that.
 NameState Healer::survey_name(const HeldLock& held, const Answers<Lookup>& answers,
                               bool may_recover) const {
   const ChildSet members = group_.prefer_verified(held.members());
@@ -32,6 +32,21 @@ NameState Healer::survey_name(const HeldLock& held, const Answers<Lookup>& answe
                    .has_unverified = !(group_.unverified() & held.locked()).empty(),
                    .do_current_differ = do_current_members_differ(name)};
   return name;
+}
+
+/// Finds out whether the members can differ only through damage. That matters only beside a new
+/// disk, because a file that one brick has lost has enough fragments otherwise.
+/// cost  0 or 1 round trip. Suspends.
+/// errors  notconn: a brick has not answered
+Result<Void> Healer::look_for_damage(const HeldLock& held, NameState& name) {
+  const ChildSet without_directory = held.locked() - held.answered();
+  const ChildSet old_disks = held.locked() - name.unfilled - without_directory;
+  if (old_disks == held.locked() || name.evidence.has_unverified) return Void{};
+  TRY(const ChildSet covered, name_agreement_.covered_by_records(old_disks));
+  name.differs_by_damage = covered == old_disks;
+  // Only the heal of the directory shows whether these are new disks.
+  if (name.differs_by_damage) name.down |= without_directory;
+  return Void{};
 }
 
 /// Decides whether the name is kept or removed, by the one procedure that its doubt calls for.
@@ -58,6 +73,7 @@ Result<NameDecision> Healer::decide(Call& call, const HeldLock& held, const Loc&
     case NameDoubt::unrecorded_change:
       // An interrupted removal may have left too little of a file, which then yields to the next.
       reached("disperse heal: the rule for interrupted changes decides a name");
+      TRY_VOID(look_for_damage(held, name));
       for (;;) {
         TRY(const NameDecision decision, decide_by_versions(call, held, answers, name, holders));
         if (decision.action != NameDecision::Action::keep) return decision;

@@ -31,7 +31,7 @@ class InterruptedChange : LockedName {
   Result<ChildSet> first_present();
   Result<ChildSet> keep_directory(ChildSet trusted);
   ChildSet removed_deciding_replica(ChildSet sources);
-  bool is_file_of_arbiter_void(ChildSet sources);
+  Result<bool> is_file_of_arbiter_void(ChildSet sources);
   bool has_lost_replica(ChildSet right);
   Result<bool> may_be_carried_out(ChildSet right);
 

@@ -25,7 +25,8 @@ Result<NameDecision> InterruptedChange::review_trust(const NameDecision& decisio
   }
   const ChildSet removers = removed_deciding_replica(sources);
   if (!removers.empty()) trusted = removers;
-  if (is_file_of_arbiter_void(sources)) trusted = present_ - having_;
+  TRY(const bool is_void, is_file_of_arbiter_void(sources));
+  if (is_void) trusted = present_ - having_;
 
   if (trusted == sources) rivals_ = state_.with_unique_object;
   const NameDecision revised = trusted == sources ? decision : decide_name(state_, trusted);
@@ -216,8 +217,8 @@ ChildSet InterruptedChange::removed_deciding_replica(ChildSet sources) {
 /// That is so if a child that lacks the file would have it unless its creation or removal was
 /// interrupted. Otherwise the data may have been lost with a disk, and the name stays so that the
 /// loss is reported.
-/// cost  0, or 1 round trip. Suspends.
-bool InterruptedChange::is_file_of_arbiter_void(ChildSet sources) {
+/// cost  0 to 2 round trips. Suspends.
+Result<bool> InterruptedChange::is_file_of_arbiter_void(ChildSet sources) {
   ChildSet having = having_;
   const ChildSet arbiter = having & group_.arbiters();
   if (!are_all_up() || arbiter.empty()) return false;
@@ -242,6 +243,11 @@ bool InterruptedChange::is_file_of_arbiter_void(ChildSet sources) {
   if (stat.ctime == stat.mtime)
     for (const std::size_t child : others)
       is_interrupted = is_interrupted || !may_have_missed(child, having);
+  // A half-done creation has ended the arbiter's coverage, and a removal that of all the others.
+  if (is_interrupted && !state_.evidence.has_unverified) {
+    TRY(const ChildSet covered, covered_by_records());
+    is_interrupted = !covered.contains(arbiter) || (covered & others).empty();
+  }
   if (!is_interrupted) {
     reached("replicate heal: a file that only the arbiter has keeps its name");
     return false;

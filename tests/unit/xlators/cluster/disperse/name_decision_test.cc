@@ -23,6 +23,7 @@ struct Row {
   char lost = 0;  ///< The file that too few consistent fragments are left of.
   bool is_new_in_trash = false;
   bool awaits_recovery = false;
+  bool differs_by_damage = false;
 };
 
 ChildSet marked(std::string_view text, std::string_view marks) {
@@ -39,7 +40,8 @@ std::string decide(const Row& row) {
                  .down = marked(row.bricks, "?"),
                  .unfilled = marked(row.bricks, "u"),
                  .stale = marked(row.bricks, "s"),
-                 .awaits_recovery = row.awaits_recovery};
+                 .awaits_recovery = row.awaits_recovery,
+                 .differs_by_damage = row.differs_by_damage};
   for (const char kind : row.objects) {
     Identity& object = name.objects.emplace_back();
     if (kind == '-') continue;
@@ -91,11 +93,18 @@ TEST(NameDecision, KeepsAFileThatEnoughBricksHaveUnderAnyName) {
 }
 
 TEST(NameDecision, KeepsAFileThatReplacedDisksMayComplete) {
-  expect({{"aa----", "mmssuu", "a? keep a"},
-          {"aaa---", "mmmssu", "a? keep a"},
-          {"aaa---", "mmmsss", "a? remove"},
-          {"aa----", "mmsssu", "a? remove"},
-          {"aa----", "mmmsuu", "a? remove"}});
+  expect(
+      {{"aa----", "mmssuu", "a? keep a"},
+       {"aaa---", "mmmssu", "a? keep a"},
+       {"aaa---", "mmmsss", "a? remove"},
+       {"aa----", "mmsssu", "a? remove"},
+       {"aa----", "mmmsuu", "a? remove"},
+       {"aaa---", "mmmmuu", "a? remove"},
+       {.objects = "aaa---", .bricks = "mmmmuu", .outcome = "a? keep a", .differs_by_damage = true},
+       {.objects = "a-----",
+        .bricks = "mmmmuu",
+        .outcome = "a? remove",
+        .differs_by_damage = true}});
 }
 
 TEST(NameDecision, KeepsADirectoryUnlessItsRemovalMayHaveBeenAcknowledged) {

@@ -37,9 +37,9 @@ Result<cluster::NameEvidence> NameSurveyor::gather_evidence(const NameState& sta
   if (most_with_one_object(present_) == present_)
     return cluster::NameEvidence{.is_alike_everywhere = true};
   if (has_unverified(directory_.seen)) return cluster::NameEvidence{.has_unverified = true};
-  TRY(const bool is_covered, do_records_cover());
+  TRY(const ChildSet covered, covered_by_records());
   return cluster::NameEvidence{
-      .may_lack_records = !is_covered,
+      .may_lack_records = covered != present_,
       .have_worked_apart = state.sources.empty() || !state.with_unique_object.empty(),
       .do_current_differ = most_with_one_object(state.sources) != state.sources};
 }
