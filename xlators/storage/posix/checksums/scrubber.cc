@@ -135,11 +135,13 @@ void Scrubber::start_renewal() {
 /// block that is good again, because a crash can invalidate the checksum that proves it good.
 void Scrubber::settle_damage() {
   DamageList& damage = checksums_.damage();
-  for (const auto& [gfid, ranges] : damage.take_suspects()) {
-    sync_file_(gfid);
+  const bitrot::Damage suspects = damage.take_suspects();
+  for (const auto& [gfid, ranges] : suspects) {
+    check_write_back_(gfid);
     for (const bitrot::Blocks range : ranges) damage.confirm(gfid, range);
   }
-  if (damage.take_removal() && checksums_.epochs().is_enabled())
+  // Files with suspect blocks are being changed, so only the list would outlast a power loss.
+  if ((damage.take_removal() || !suspects.empty()) && checksums_.epochs().is_enabled())
     save(SyncPolicy::contents_and_name);
 }
 

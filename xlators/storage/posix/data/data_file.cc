@@ -91,6 +91,10 @@ class PartialBlocks {
       Examined& found = examined_[block];
       found.stays_unconfirmed = is_missing && file.has_peers();
       if (!is_missing) found.error = block_checksums::of(old) ^ stored->front();
+      // After a power loss, the change would explain the mismatch.
+      if (found.error != 0 && block < file.covered(node_).value_or(0) &&
+          file.known_bad({block, block + 1}).empty())
+        file.report_mismatch({block, block + 1});
       const auto place = [&](std::uint64_t at) {
         return old.begin() +
                static_cast<std::ptrdiff_t>(std::clamp(at, begin, begin + old.size()) - begin);

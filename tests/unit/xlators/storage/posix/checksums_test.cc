@@ -494,6 +494,23 @@ TEST_F(ChecksumsTest, AKnownBadBlockStaysBadAfterAPowerLoss) {
   });
 }
 
+TEST_F(ChecksumsTest, DamageThatAPartialWriteHasMetStaysBadAfterAPowerLoss) {
+  options["ashlar.has-peers"] = "on";
+  const std::string state = path(".glusterfs/checksums/scrub");
+  serve_and_lose_power([&] {
+    await("renewing", 0);
+    const FdPtr fd = make("f", noise(20 * block));
+    flip("f", 12 * block);
+    write(fd, "x", 12 * block + 100);
+    std::filesystem::copy_file(state, path("state"));
+  });
+  std::filesystem::rename(path("state"), state);
+  serve([&] {
+    EXPECT_EQ(read_error(open("f"), 12 * block), Errno::io);
+    EXPECT_EQ(read_error(open("f"), 13 * block), Errno::ok);
+  });
+}
+
 TEST_F(ChecksumsTest, ChangesWhileTheyWereOffRaiseNoAlarm) {
   serve([&] {
     make("f", noise(20 * block));
