@@ -82,9 +82,10 @@ Result<BlockVote> vote_on_blocks(Group& group, Call& call, const FdPtr& fd,
   const auto answers = group.ask_all<Read>(
       good | equals, [&](std::size_t child) { return group.read(child, call, op); });
   if (!*answers[chosen]) return std::unexpected(answers[chosen]->error());
-  const ChildSet readable = succeeded(answers).where([&](std::size_t child) {
-    return child == chosen || lost_writes::loss_in((*answers[child])->xdata) == 0;
-  });
+  const ChildSet intact = succeeded(answers).where(
+      [&](std::size_t child) { return lost_writes::loss_in((*answers[child])->xdata) == 0; });
+  // A replica whose write-back has failed has a vote only if the chosen one is no better.
+  const ChildSet readable = intact.contains(chosen) ? intact : succeeded(answers);
   std::array<std::string, children_max> data;
   std::array<bitrot::Unconfirmed, children_max> unconfirmed;
   for (const std::size_t child : readable) {
