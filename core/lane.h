@@ -52,6 +52,9 @@ class Lane {
   /// Whether threads wait for processors, so that one more would be of no use.
   virtual bool is_short_of_processors() { return false; }
 
+  /// The number of fibers that have a task.
+  std::size_t live_fibers() const { return live_fibers_; }
+
   /// Runs until stop(), on the calling thread.
   virtual void run() = 0;
   /// From any fiber of the lane: run() returns soon.
@@ -76,6 +79,10 @@ class Lane {
   /// Takes the next ready fiber; nullptr when there is none. SimLane draws one at random.
   virtual Fiber* take_ready();
   bool has_ready() const { return ready_first_ != nullptr; }
+  /// Frees the pooled fibers that have not been needed for some seconds, except for a few. Returns
+  /// whether it has freed any. Call it outside a fiber, and again at next_fiber_release().
+  bool release_idle_fibers();
+  Nanos next_fiber_release() const { return fiber_release_due_; }
 
   static Lane*& current_slot();
 
@@ -99,6 +106,8 @@ class Lane {
   Fiber* running_ = nullptr;
   std::vector<std::unique_ptr<Fiber>> fibers_;
   std::vector<Fiber*> free_;
+  std::size_t unused_fibers_ = 0;  ///< The smallest size of free_ since the last release.
+  Nanos fiber_release_due_ = never;
   std::multimap<Nanos, struct Waiter*> timers_;
 };
 

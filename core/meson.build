@@ -14,6 +14,7 @@ core_sources = files(
   'storage/brick_xattrs.cc', 'storage/file_read.cc', 'storage/files.cc', 'storage/mount_identity.cc',
   'storage/private_file.cc', 'storage/record_file.cc', 'storage/xfs_xattrs.cc',
   'text/name_text.cc', 'text/units.cc', 'text/units_time.cc',
+  'runtime/idle_memory.cc',
 )
 core_lib = shared_library('ashlar-core', core_sources,
   override_options: simulated, cpp_args: simulated_args,

@@ -9,6 +9,7 @@
 
 #include "core/log/log_settings.h"
 #include "core/process/daemon.h"
+#include "core/process/exit_cause.h"
 #include "core/runtime/real_lane.h"
 #include "glusterd/doctor/check_inherited.h"
 #include "glusterd/glusterd.h"
@@ -34,6 +35,7 @@ Result<Void> open_log(const Settings& settings) {
 
 int serve(const Settings& settings, Daemon& daemon) {
   int status = 0;
+  exit_cause::log_crashes();
   RealLane lane;
   lane.spawn([&] {
     const auto glusterd = std::make_unique<Glusterd>(lane, settings);  // large for a fiber's stack

@@ -1,4 +1,4 @@
-// Reads heap statistics from mimalloc, or from the C library in sanitizer builds.
+// Measures and trims the heap of mimalloc, or that of the C library in sanitizer builds.
 #include "glusterfsd/heap_use.h"
 
 #include <algorithm>
@@ -31,11 +31,15 @@ HeapUse heap_use() {
 #endif
   return use;
 }
+
+void trim_heap() { mi_collect(true); }
 #else
 HeapUse heap_use() {
   const struct mallinfo2 info = ::mallinfo2();
   return {.held = info.arena, .used = info.uordblks, .areas = info.ordblks};
 }
+
+void trim_heap() { ::malloc_trim(0); }
 #endif
 
 }  // namespace ashlar

@@ -13,4 +13,7 @@ struct HeapUse {
 };
 HeapUse heap_use();
 
+/// Returns the free memory of the calling thread's heap to the system.
+void trim_heap();
+
 }  // namespace ashlar

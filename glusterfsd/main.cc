@@ -16,9 +16,11 @@
 #include "core/log/log_writer.h"
 #include "core/process/daemon.h"
 #include "core/process/exit_cause.h"
+#include "core/runtime/idle_memory.h"
 #include "core/runtime/io_slabs.h"
 #include "core/storage/files.h"
 #include "glusterfsd/command_line.h"
+#include "glusterfsd/heap_use.h"
 #include "glusterfsd/restart/remount.h"
 #include "glusterfsd/restart/supervisor.h"
 #include "glusterfsd/service.h"
@@ -150,6 +152,8 @@ int serve(const Arguments& arguments, Service::Origin& origin, StartReport& repo
   }
   // The process does not fork after this point.
   if (!arguments.is_brick()) io_slabs::share();
+  idle_memory::set_heap_trimmer(trim_heap);
+  exit_cause::log_crashes();
   if (arguments.is_brick() && has_pid_file) exit_cause::enable(arguments.pid_file);
   if (arguments.is_brick()) log_writer::start();
   // Permissions come with each request, and the bricks apply the umask.

@@ -8,6 +8,7 @@
 
 #include "core/check.h"
 #include "core/runtime/transfer.h"
+#include "rpc/call_budget.h"
 #include "rpc/codec/payload_checksum.h"
 #include "rpc/codec/record_checksum.h"
 
@@ -16,8 +17,8 @@ namespace {
 
 constexpr std::size_t posted_bytes_max = 2 * SendQueue::queued_bytes_max;
 constexpr std::size_t idle_calls_max = 64;
-/// So many blocked lock requests of one peer are exempt from outstanding_max. Further ones count.
-constexpr std::size_t uncounted_max = 16 * 1024;
+/// A peer whose pings cannot be read gets a message at this interval.
+constexpr Nanos quiet_max = std::chrono::milliseconds(400);
 
 std::string_view describe_status(std::uint32_t status) {
   constexpr std::string_view texts[] = {"success",
@@ -122,8 +123,16 @@ void Connection::post(XdrWriter request, FlushPolicy policy) {
   [[maybe_unused]] const auto sent = send(std::move(request), {}, policy);
 }
 
-Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy policy) {
-  SendQueue::Message record{.head = message.take(), .payload = std::move(payload)};
+/// A reply counts until it has left, or a peer that does not read could pile up replies.
+Result<Void> Connection::send_reply(XdrWriter message, Payload payload, FlushPolicy policy) {
+  BudgetClaim claim = account_ ? account_->record(message.size() + payload.size()) : BudgetClaim();
+  return send(std::move(message), std::move(payload), policy, std::move(claim));
+}
+
+Result<Void> Connection::send(XdrWriter message, Payload payload, FlushPolicy policy,
+                              BudgetClaim claim) {
+  SendQueue::Message record{
+      .head = message.take(), .payload = std::move(payload), .claim = std::move(claim)};
   if (has_checksums_ && record.payload.size() >= transfer_bytes_min) {
     record.head = record_checksum::add_to(record.head, {});
     record.checksum = PayloadChecksum::of(record.payload);
@@ -184,6 +193,7 @@ Connection::Connection(Lane& lane, std::unique_ptr<Transport> transport,
       options_(options),
       name_(std::move(name)),
       log_(name_),
+      account_(options.budget ? std::make_unique<BudgetAccount>(options.budget) : nullptr),
       reader_(*transport_, [this] { record_progress(); }),
       outgoing_(*transport_),
       waiting_(std::make_unique<WaitingTable>()) {
@@ -200,6 +210,7 @@ Error Connection::run() {
   });
   service_.spawn([this] { watch_time(); });
   close(read_all());
+  record_claim_ = {};
   const bool is_shutdown = this_fiber::stopping();
   Shield shield;
   for (Program* program : programs_) program->connection_lost(*this);
@@ -219,6 +230,7 @@ void Connection::close(Error reason) {
   reason_ = std::move(reason);
   // This comes first: until then the peer may read from the buffers that the queue releases.
   transport_->shut_down();
+  if (account_) account_->withdraw();
   outgoing_.shut();
   fail_waiting();
   served_.notify_all();
@@ -303,16 +315,25 @@ void Connection::fail_overdue_calls() {
 
 /// A part of a record is a sign of life, which the peer must learn of too.
 void Connection::record_progress() {
-  constexpr Nanos quiet_max = std::chrono::milliseconds(400);
   last_heard_ = lane_.now();
   quiet_since_ = std::min(quiet_since_, last_heard_);
-  if (sends_progress_pings_ && last_heard_ - quiet_since_ >= quiet_max &&
-      outgoing_.queued_bytes() == 0)
-    post(begin_call(msg::programs::dump, msg::dump_ping, Call{}));
+  if (sends_progress_pings_ && last_heard_ - quiet_since_ >= quiet_max) send_sign_of_life();
 }
 
+/// GlusterFS's clients accept no pings, but any message keeps their ping timer from expiring.
+void Connection::send_sign_of_life() {
+  constexpr std::uint32_t null_procedure = 0;
+  if (outgoing_.queued_bytes() > 0) return;
+  if (sends_progress_pings_)
+    post(begin_call(msg::programs::dump, msg::dump_ping, Call{}));
+  else if (is_trusted_)
+    post_message(msg::programs::callback, null_procedure, msg::Empty{});
+}
+
+bool Connection::is_unread() const { return is_full() || (account_ && account_->is_waiting()); }
+
 Nanos Connection::silence() const {
-  if (ping_xid_ == 0 || is_full()) return Nanos(0);
+  if (ping_xid_ == 0 || is_unread()) return Nanos(0);
   return lane_.now() - std::max(last_heard_, ping_sent_);
 }
 
@@ -339,6 +360,9 @@ class Connection::Splitter final : public RecordSplitter {
     const auto type = static_cast<onc::MessageType>(word(head, type_at));
     if (type == onc::MessageType::reply) return split_reply(head);
     return type == onc::MessageType::call ? split_call(head) : Split::no_payload();
+  }
+  Result<Void> admit_large(std::size_t bytes) override {
+    return connection_.claim_for_record(bytes);
   }
 
  private:
@@ -372,6 +396,22 @@ class Connection::Splitter final : public RecordSplitter {
   Connection& connection_;
 };
 
+/// Waits until the budget has room for the current record, unless that has its claim already. The
+/// wait is caused by other peers, so it must not count as silence of either side. Suspends.
+Result<Void> Connection::claim_for_record(std::size_t bytes) {
+  if (!account_ || record_claim_) return Void{};
+  if (lost_) return std::unexpected(reason_);
+  record_claim_ = account_->request(bytes, is_trusted_);
+  while (!record_claim_) {
+    record_claim_ = account_->await(lane_.now() + (sends_progress_pings_ ? 1 : 5) * quiet_max);
+    ping_sent_ = lane_.now();  // its answer may be among what has not been read
+    if (!record_claim_) send_sign_of_life();
+    if (lost_) return std::unexpected(reason_);
+    if (this_fiber::stopping()) return fail(Errno::canceled, "rpc");
+  }
+  return Void{};
+}
+
 Error Connection::read_all() {
   Splitter splitter(*this);
   for (;;) {
@@ -392,9 +432,10 @@ Error Connection::read_all() {
       bytes_received_ += record_checksum::extra_bytes;
     }
     if (Result<Void> taken = take_record(*std::move(record)); !taken) {
-      log_.warning("closing: {}", describe(taken.error()));
+      if (!lost_ && !this_fiber::stopping()) log_.warning("closing: {}", describe(taken.error()));
       return std::move(taken).error();
     }
+    record_claim_ = {};
     if (known_by_ == KnownBy::message) ticket_.reset();
   }
 }
@@ -426,6 +467,11 @@ Result<Void> Connection::take_call(RecordReader::Record record) {
   XdrReader in(record.body.bytes());
   TRY(const onc::CallHeader header, onc::read_call_header(in));
   Program* program = find_program(header.program);
+  const std::size_t bytes = record.body.size() + record.payload.size() +
+                            (program ? program->reply_bytes(header.procedure, in.rest()) : 0);
+  // A ping needs no room, unless its reply would only add to others that the peer has not read.
+  if (program || outgoing_.queued_bytes() > CallBudget::small_bytes_max)
+    TRY_VOID(claim_for_record(bytes));
   if (!program && header.program == msg::programs::dump) {
     serve_dump(header);
     return Void{};
@@ -444,6 +490,8 @@ Result<Void> Connection::take_call(RecordReader::Record record) {
   call->is_deferrable_ = false;
   if (!onc::read_credential(header.flavor, header.credential, call->caller_))
     return send_auth_error(header.xid);
+  call->claim_ = std::move(record_claim_);
+  call->claim_.resize(bytes);
   ++serving_;
   ++counted_;
   if (program->is_ordered()) {
@@ -471,6 +519,7 @@ void Connection::serve(IncomingCall* call, Program& program) {
   served_.notify_one();
   std::unique_ptr<IncomingCall> owned(call);
   if (idle_calls_.size() >= idle_calls_max) return;
+  owned->claim_ = {};
   owned->record_ = {};
   owned->payload_ = {};
   owned->caller_ = Call{};
@@ -497,14 +546,14 @@ void Connection::serve_dump(const onc::CallHeader& header) {
   onc::finish(out, 0);
   // A failure has closed the connection.
   [[maybe_unused]] const auto sent =
-      send(std::move(out), {}, counted_ > 0 ? FlushPolicy::turn : FlushPolicy::now);
+      send_reply(std::move(out), {}, counted_ > 0 ? FlushPolicy::turn : FlushPolicy::now);
 }
 
 Result<Void> Connection::send_auth_error(std::uint32_t xid) {
   XdrWriter out;
   onc::write_auth_error(out, xid);
   onc::finish(out, 0);
-  return send(std::move(out), {}, FlushPolicy::turn);
+  return send_reply(std::move(out), {}, FlushPolicy::turn);
 }
 
 void Connection::send_refusal(std::uint32_t xid, onc::AcceptStatus status, msg::ProgramId program) {
@@ -524,7 +573,7 @@ void Connection::send_refusal(std::uint32_t xid, onc::AcceptStatus status, msg::
   }
   onc::finish(out, 0);
   // A failure has closed the connection.
-  [[maybe_unused]] const auto sent = send(std::move(out), {}, FlushPolicy::turn);
+  [[maybe_unused]] const auto sent = send_reply(std::move(out), {}, FlushPolicy::turn);
 }
 
 // --- IncomingCall -------------------------------------------------------------------------------
@@ -540,19 +589,22 @@ void IncomingCall::reply(XdrWriter results, Payload payload) {
   // A lone reply is sent at once. While other calls are in progress, replies are batched.
   FlushPolicy policy = connection_->counted_ > 1 ? FlushPolicy::turn : FlushPolicy::now;
   if (is_deferrable_) policy = FlushPolicy::deferred;
-  if (connection_->send(std::move(results), std::move(payload), policy))
-    connection_->outgoing_.wait_for_room();
+  if (!connection_->send_reply(std::move(results), std::move(payload), policy)) return;
+  claim_.resize(record_.size() + payload_.size());  // the reply has a claim of its own
+  connection_->outgoing_.wait_for_room();
 }
 
 void IncomingCall::refuse(onc::AcceptStatus status) {
   connection_->send_refusal(header_.xid, status, header_.program);
 }
 
-void IncomingCall::do_not_count() {
-  if (!is_counted_ || connection_->serving_ - connection_->counted_ >= uncounted_max) return;
+bool IncomingCall::do_not_count(CallState state) {
+  if (!is_counted_) return true;
+  if (!claim_.move_to(state)) return false;
   is_counted_ = false;
   --connection_->counted_;
   connection_->served_.notify_one();
+  return true;
 }
 
 }  // namespace ashlar

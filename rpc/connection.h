@@ -32,6 +32,8 @@ struct ConnectionOptions {
   /// Longest record before trust(), and after it.
   std::size_t untrusted_record_bytes = 1 << 20;
   std::size_t record_bytes = RecordReader::record_bytes_max;
+  /// Shared by the connections of a server; while it has no room, reading stops. Null: no limit.
+  std::shared_ptr<CallBudget> budget = {};
 };
 
 /// One RPC connection, both directions: calls to the peer, and calls of the peer to registered
@@ -112,6 +114,7 @@ class Connection {
   /// Marks the peer as authenticated: long records are accepted from now on.
   void trust() {
     reader_.set_limit(options_.record_bytes);
+    is_trusted_ = true;
     ticket_.reset();
   }
   /// What ends a connection's pending state: the call of trust(), or the peer's first message.
@@ -148,6 +151,8 @@ class Connection {
   bool is_full() const {
     return options_.outstanding_max != 0 && counted_ >= options_.outstanding_max;
   }
+  /// Whether reading has stopped, because of is_full() or because the budget has no room.
+  bool is_unread() const;
   Nanos last_heard() const { return last_heard_; }
 
   const PeerAddress& peer() const { return transport_->peer(); }
@@ -183,7 +188,10 @@ class Connection {
   class WaitingTable;
   class Splitter;
 
-  Result<Void> send(XdrWriter message, Payload payload, FlushPolicy policy);
+  Result<Void> send(XdrWriter message, Payload payload, FlushPolicy policy, BudgetClaim claim = {});
+  Result<Void> send_reply(XdrWriter message, Payload payload, FlushPolicy policy);
+  Result<Void> claim_for_record(std::size_t bytes);
+  void send_sign_of_life();
   Error read_all();
   Result<Void> take_record(RecordReader::Record record);
   Result<Void> take_reply(RecordReader::Record record);
@@ -210,11 +218,14 @@ class Connection {
   ConnectionOptions options_;
   const std::string name_;
   const Log log_;
+  std::unique_ptr<BudgetAccount> account_;  ///< Null without a budget.
+  BudgetClaim record_claim_;                ///< For the record that is being read.
   RecordReader reader_;
   SendQueue outgoing_;
   std::unique_ptr<Slot> state_;
   onc::Flavor flavor_ = onc::Flavor::glusterfs_v2;
   bool has_checksums_ = false;
+  bool is_trusted_ = false;
   std::uint32_t references_ = 0;
 
   std::unique_ptr<WaitingTable> waiting_;

@@ -11,6 +11,7 @@ rpc_lib = shared_library('ashlar-rpc',
   'transport/socket_address.cc', 'transport/socket_stream.cc', 'transport/socket_transport.cc',
   'transport/transport.cc', 'witness/witness.cc',
   protocol_sources,
+  'call_budget.cc',
   override_options: simulated, cpp_args: simulated_args,
   dependencies: [core_dep, isal_dep, dependency('openssl', version: '>=3.0')], install: true)
 rpc_dep = declare_dependency(link_with: rpc_lib, dependencies: core_dep)

@@ -5,6 +5,7 @@
 
 #include "core/call.h"
 #include "core/iobuf.h"
+#include "rpc/budget_claim.h"
 #include "rpc/codec/onc.h"
 #include "rpc/codec/record.h"
 
@@ -40,8 +41,11 @@ class IncomingCall {
   /// Answers that the call could not be served.
   void refuse(onc::AcceptStatus status);
   /// Exempts this call from the limit on calls in progress. A blocking lock needs this, or the
-  /// unlock that it waits for might never be read.
-  void do_not_count();
+  /// unlock that it waits for might never be read. Returns false if the server has too many calls in
+  /// that state, and then the call still counts.
+  bool do_not_count(CallState state);
+  /// Tells the server's budget that the call now holds this much memory.
+  void set_held_bytes(std::size_t bytes) { claim_.resize(bytes); }
   /// The peer does not wait for the reply, so it is sent with FlushPolicy::deferred.
   void defer_reply() { is_deferrable_ = true; }
 
@@ -53,6 +57,7 @@ class IncomingCall {
   Call caller_;
   std::span<const std::byte> arguments_;
   Payload payload_;
+  BudgetClaim claim_;
   bool is_counted_ = true;
   bool is_deferrable_ = false;
 };
@@ -77,6 +82,11 @@ class Program {
     (void)procedure;
     (void)arguments;
     return Split::no_payload();
+  }
+  /// The size of the bulk data that the call asks for. The call waits until there is room for it.
+  virtual std::size_t reply_bytes(std::uint32_t /*procedure*/,
+                                  std::span<const std::byte> /*arguments*/) const {
+    return 0;
   }
   /// Whether a connection's calls are served one at a time, in order of arrival. This suits
   /// notifications, of which the last must win. A suspended serve() then delays the calls behind

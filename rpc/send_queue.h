@@ -7,6 +7,7 @@
 
 #include "core/iobuf.h"
 #include "core/sync.h"
+#include "rpc/budget_claim.h"
 #include "rpc/transport/transport.h"
 
 namespace ashlar {
@@ -42,6 +43,7 @@ class SendQueue {
     Payload payload;
     /// If set, the checksum in `head` does not cover the payload yet.
     std::shared_ptr<PayloadChecksum> checksum = {};
+    BudgetClaim claim = {};
     bool needs_transfer = false;  ///< Set by the queue.
   };
 

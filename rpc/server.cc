@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "rpc/call_budget.h"
+
 namespace ashlar {
 
 std::unique_ptr<Transport> next_connection(Listener& listener, const Log& log) {
@@ -22,7 +24,9 @@ RpcServer::RpcServer(Lane& lane, std::string name, ConnectionOptions connection_
       name_(std::move(name)),
       log_(name_),
       connection_options_(connection_options),
-      transport_options_(transport_options) {}
+      transport_options_(transport_options) {
+  if (!connection_options_.budget) connection_options_.budget = std::make_shared<CallBudget>();
+}
 
 void RpcServer::limit_pending(PendingConnections::Limits limits) {
   pending_ = std::make_unique<PendingConnections>(lane_, name_, limits);
@@ -37,9 +41,20 @@ Result<Endpoint> RpcServer::listen(const Endpoint& endpoint) {
 }
 
 void RpcServer::accept_all(Listener& listener) {
-  while (std::unique_ptr<Transport> accepted = next_connection(listener, log_))
-    nursery_.spawn(
-        [this, transport = std::move(accepted)]() mutable { greet(std::move(transport)); });
+  while (std::unique_ptr<Transport> accepted = next_connection(listener, log_)) {
+    if (accepted_ >= connection_options_.budget->connections_max()) {
+      log_.warning(
+          "rejected the connection from {}: the limit of {} connections is reached; to allow "
+          "more, raise the sysctl vm.max_map_count and restart this process",
+          accepted->peer().text, accepted_);
+      continue;
+    }
+    ++accepted_;
+    nursery_.spawn([this, transport = std::move(accepted)]() mutable {
+      greet(std::move(transport));
+      --accepted_;
+    });
+  }
 }
 
 void RpcServer::greet(std::unique_ptr<Transport> accepted) {

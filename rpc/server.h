@@ -13,7 +13,8 @@ namespace ashlar {
 /// fiber is canceled. Suspends.
 std::unique_ptr<Transport> next_connection(Listener& listener, const Log& log);
 
-/// Listens and serves its programs on every accepted connection.
+/// Listens and serves its programs on every accepted connection. The connections share the budget
+/// of `connection_options`, or else one with the default limits.
 class RpcServer {
  public:
   RpcServer(Lane& lane, std::string name, ConnectionOptions connection_options,
@@ -53,6 +54,7 @@ class RpcServer {
   std::vector<Program*> programs_;
   std::unique_ptr<PendingConnections> pending_;  // null: no limit
   std::vector<ConnectionPtr> connections_;
+  std::size_t accepted_ = 0;  ///< The connections, including those in a TLS handshake.
   Nursery nursery_;
 };
 

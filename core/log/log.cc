@@ -14,11 +14,13 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <mutex>
 
 #include "core/iatt.h"
+#include "core/log/log_fatal.h"
 #include "core/log/log_settings.h"
 #include "core/log/log_text.h"
 #include "core/log/log_unmuted.h"
@@ -41,7 +43,7 @@ struct Place {
 
 struct Sink {
   std::mutex mutex;
-  int fd = STDERR_FILENO;
+  std::atomic<int> fd = STDERR_FILENO;  // write_fatal() reads it without the mutex
   std::string path = "-";
   std::map<std::pair<const char*, std::uint32_t>, Place> places;
   std::atomic<LogLevel> level = LogLevel::info;      // the volume's, or else own_level
@@ -103,24 +105,34 @@ std::string line_of(LogLevel level, std::string_view name, std::string_view text
 }
 
 /// Returns false if syslog does not accept the line at once. syslog(3) is not used because it can
-/// block, and because its settings belong to the program that has loaded libgfapi.
-bool send_to_syslog(Sink& s, LogLevel level, std::string_view line) {
-  constexpr sockaddr_un address{.sun_family = AF_UNIX, .sun_path = "/dev/log"};
-  if (s.syslog_fd < 0) s.syslog_fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+/// block, and because its settings belong to the program that has loaded libgfapi. `socket` is
+/// opened if it is negative. Does not allocate.
+bool send_to_syslog(int& socket, LogLevel level, std::string_view line) {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = "/dev/log"};
+  if (socket < 0) socket = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   // LogLevel has syslog's severities in their order, after `none`.
   const int severity = std::min(static_cast<int>(level) - 1, LOG_DEBUG);
-  const std::string message =
-      fmt::format("<{}>{}[{}]: {}", LOG_DAEMON | severity, program_invocation_short_name,
-                  ::getpid(), line.substr(line.find("] ") + 2));  // syslog adds the time
-  return ::sendto(s.syslog_fd, message.data(), message.size() - 1, MSG_DONTWAIT | MSG_NOSIGNAL,
-                  reinterpret_cast<const sockaddr*>(&address), sizeof address) >= 0;
+  std::array<char, 128> head;
+  const char* const head_end =
+      fmt::format_to_n(head.data(), head.size(), "<{}>{}[{}]: ", LOG_DAEMON | severity,
+                       program_invocation_short_name, ::getpid())
+          .out;
+  line.remove_prefix(line.find("] ") + 2);  // syslog adds the time
+  std::array<iovec, 2> pieces{{{head.data(), static_cast<std::size_t>(head_end - head.data())},
+                               {const_cast<char*>(line.data()), line.size() - 1}}};
+  msghdr message{};
+  message.msg_name = &address;
+  message.msg_namelen = sizeof address;
+  message.msg_iov = pieces.data();
+  message.msg_iovlen = pieces.size();
+  return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
 }
 
 void emit(Sink& s, LogLevel level, std::string_view line) {
   if (s.volume.uses_syslog.value_or(s.uses_syslog)) {
-    if (send_to_syslog(s, level, line)) return;
+    if (send_to_syslog(s.syslog_fd, level, line)) return;
   } else if (level <= s.volume.syslog_level) {
-    send_to_syslog(s, level, line);  // the file gets the line in any case
+    send_to_syslog(s.syslog_fd, level, line);  // the file gets the line in any case
   }
   if (log_writer::write(s.fd, line)) return;
   while (!line.empty()) {
@@ -167,8 +179,7 @@ bool open(const std::string& path) {
   }
   Sink& s = sink();
   std::lock_guard lock(s.mutex);
-  if (s.fd != STDERR_FILENO) ::close(s.fd);
-  s.fd = fd;
+  if (const int old = s.fd.exchange(fd); old != STDERR_FILENO) ::close(old);
   s.path = path;
   return true;
 }
@@ -230,6 +241,34 @@ void write(LogLevel level, std::string_view name, std::string_view text, int mes
            const std::source_location& where) {
   write_line(level, name, text, message_id, where, true);
 }
+
+void write_fatal(std::initializer_list<std::string_view> parts, const std::source_location& where) {
+  using namespace std::chrono;
+  const auto now = floor<microseconds>(system_clock::now());
+  const year_month_day date(floor<days>(now));
+  const hh_mm_ss time(now - floor<days>(now));
+  std::array<char, 1024> buffer;
+  char* const last = &buffer.back();
+  char* end =
+      fmt::format_to_n(buffer.data(), buffer.size() - 1,
+                       "[{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:06} +0000] C [{}:{}:{}] 0-ashlar: ",
+                       int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
+                       time.hours().count(), time.minutes().count(), time.seconds().count(),
+                       time.subseconds().count(), base_name(where.file_name()), where.line(),
+                       plain_function(where.function_name()))
+          .out;
+  for (const std::string_view part : parts)
+    for (const char c : part.substr(0, static_cast<std::size_t>(last - end)))
+      *end++ = static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
+  *end++ = '\n';
+  const std::string_view line(buffer.data(), end);
+  if (::write(sink().fd, line.data(), line.size()) > 0) return;
+  int socket = -1;
+  send_to_syslog(socket, LogLevel::critical, line);  // there is nowhere else to say it
+  ::close(socket);
+}
+
+bool is_standard_error() { return sink().fd == STDERR_FILENO; }
 
 void write_unmuted(LogLevel level, std::string_view name, std::string_view text,
                    const std::source_location& where) {

@@ -6,7 +6,12 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdlib>
 #include <cstring>
+#include <exception>
+#include <typeinfo>
+
+#include "core/log/log_fatal.h"
 
 namespace ashlar::exit_cause {
 namespace {
@@ -19,16 +24,32 @@ struct FatalSignal {
 FatalSignal fatal_signals[] = {{SIGSEGV, "SIGSEGV"}, {SIGABRT, "SIGABRT"}, {SIGBUS, "SIGBUS"},
                                {SIGILL, "SIGILL"},   {SIGFPE, "SIGFPE"},   {SIGTRAP, "SIGTRAP"}};
 std::atomic<const char*> record_path = nullptr;
-std::atomic<bool> is_recording = false;
+std::atomic<bool> is_recording = false, has_handlers = false;
 
 void on_fatal_signal(int number) {
   for (const FatalSignal& fatal : fatal_signals) {
     if (fatal.number != number) continue;
     ::close(STDIN_FILENO);  // the process may have run out of descriptors
     record(fatal.name);
+    log_sink::write_fatal({"the process has crashed with ", fatal.name, "; please report this"});
     ::sigaction(number, &fatal.previous, nullptr);
   }
   ::raise(number);  // delivered when the handler returns
+}
+
+[[noreturn]] void on_terminate() {
+  try {
+    if (std::current_exception()) throw;
+    log_sink::write_fatal({"aborting, because std::terminate was called"});
+  } catch (const std::bad_alloc&) {
+    log_sink::write_fatal({"aborting, because the process is out of memory"});
+  } catch (const std::exception& error) {
+    log_sink::write_fatal(
+        {"aborting after the exception ", typeid(error).name(), ": ", error.what()});
+  } catch (...) {
+    log_sink::write_fatal({"aborting after an exception of an unknown type"});
+  }
+  std::abort();
 }
 
 }  // namespace
@@ -37,6 +58,12 @@ void enable(const std::string& pid_file) {
   record_path = ::strdup(file_of(pid_file).c_str());  // never freed: a process can crash in exit()
   ::unlink(record_path);
   is_recording = true;
+  log_crashes();
+}
+
+void log_crashes() {
+  if (has_handlers.exchange(true)) return;
+  std::set_terminate(on_terminate);
   struct sigaction action = {};
   action.sa_handler = on_fatal_signal;
   action.sa_flags = SA_ONSTACK;
@@ -59,7 +86,7 @@ SignalStack::SignalStack() {
   constexpr std::size_t stack_bytes = std::size_t{64} << 10;
   stack_t stack = {};
   // A sanitizer has given the thread such a stack already.
-  if (!is_recording || ::sigaltstack(nullptr, &stack) != 0 || stack.ss_flags != SS_DISABLE) return;
+  if (!has_handlers || ::sigaltstack(nullptr, &stack) != 0 || stack.ss_flags != SS_DISABLE) return;
   memory_ = std::make_unique_for_overwrite<char[]>(stack_bytes);
   stack = {.ss_sp = memory_.get(), .ss_flags = 0, .ss_size = stack_bytes};
   ::sigaltstack(&stack, nullptr);

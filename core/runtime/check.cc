@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "core/log.h"
+#include "core/log/log_fatal.h"
 #include "core/runtime/invariant.h"
 
 namespace ashlar {
@@ -12,6 +13,8 @@ namespace ashlar {
 void check_failed(const char* promise, const std::source_location& where) {
   std::fprintf(stderr, "%s:%u: %s: broken promise: %s\n", where.file_name(), where.line(),
                where.function_name(), promise);
+  if (!log_sink::is_standard_error())
+    log_sink::write_fatal({"aborting, because this does not hold: ", promise}, where);
   std::abort();
 }
 

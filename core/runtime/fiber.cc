@@ -5,13 +5,15 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/context/fiber.hpp>
 #include <cstring>
-#include <new>
+#include <fstream>
 
 #include "core/check.h"
 #include "core/lane.h"
+#include "core/runtime/fiber_limit.h"
 #include "core/runtime/invariant.h"
 #include "core/sync.h"
 
@@ -70,8 +72,8 @@ class GuardedStack {
     const std::size_t bytes = mapped_stack_bytes + page;
     void* base = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
-    if (base == MAP_FAILED) throw std::bad_alloc();
-    check(::mprotect(base, page, PROT_NONE) == 0, "the guard page of a stack can be protected");
+    check(base != MAP_FAILED && ::mprotect(base, page, PROT_NONE) == 0,
+          "the process has memory and mappings (vm.max_map_count) for another stack");
     boost::context::stack_context stack;
     stack.size = bytes;
     stack.sp = static_cast<char*>(base) + bytes;
@@ -100,6 +102,16 @@ void swap_exception_globals(ExceptionGlobals& other) {
 }
 
 }  // namespace
+
+std::size_t fibers_max() {
+  static const std::size_t count = [] {
+    constexpr std::size_t default_mappings = 65530, other_mappings = 4096;
+    std::size_t mappings = 0;
+    if (!(std::ifstream("/proc/sys/vm/max_map_count") >> mappings)) mappings = default_mappings;
+    return (mappings - std::min(mappings, other_mappings)) / 2;
+  }();
+  return count;
+}
 
 struct Fiber::Impl {
   boost::context::fiber context;  ///< Where to go on; empty while it runs.
@@ -295,6 +307,7 @@ Fiber& Lane::spawn(Task task) {
   if (!free_.empty()) {
     fiber = free_.back();
     free_.pop_back();
+    unused_fibers_ = std::min(unused_fibers_, free_.size());
   } else {
     fiber = fibers_.emplace_back(std::make_unique<Fiber>(*this)).get();
   }
@@ -363,6 +376,31 @@ void Lane::recycle(Fiber& fiber) {
   fiber.cancel_requested_ = false;
   --live_fibers_;
   free_.push_back(&fiber);
+}
+
+bool Lane::release_idle_fibers() {
+  constexpr std::size_t kept = 32, released_min = 64;
+  constexpr Nanos idle_time = std::chrono::seconds(5);
+  if (free_.size() < kept + released_min) {
+    fiber_release_due_ = never;
+    return false;
+  }
+  const bool has_watched = fiber_release_due_ != never;
+  if (has_watched && now() < fiber_release_due_) return false;
+  const bool releases = has_watched && unused_fibers_ >= kept + released_min;
+  if (releases) {
+    // Fibers are taken from the end, so those at the beginning have been idle longest.
+    const auto end = free_.begin() + static_cast<std::ptrdiff_t>(unused_fibers_ - kept);
+    std::for_each(free_.begin(), end, [this](Fiber* fiber) {
+      fiber->impl_->quit = true;
+      resume(*fiber);
+    });
+    free_.erase(free_.begin(), end);
+    std::erase_if(fibers_, [](const auto& fiber) { return fiber->impl_->quit; });
+  }
+  unused_fibers_ = free_.size();
+  fiber_release_due_ = now() + idle_time;
+  return releases;
 }
 
 void Lane::leave_thread(Fiber& fiber, Task on_left) {

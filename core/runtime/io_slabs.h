@@ -33,4 +33,7 @@ struct Slab {
 };
 std::optional<Slab> find(const void* data, std::size_t size);
 
+/// Returns the memory of the unused buffers to the system, whether or not they lie in slabs.
+void release_spare_blocks();
+
 }  // namespace ashlar::io_slabs

@@ -155,13 +155,7 @@ struct IoBlockPools {
         return;
       }
       const bool fits = kept_bytes <= kept_bytes_max;
-      // The kernel would round the length of a smaller block up, and clear its neighbors too.
-      const bool has_own_pages = block->capacity_ >= system_page_bytes;
-      if (is_in_slab && kept_bytes > kept_in_slabs_max && may_empty && has_own_pages) {
-        const bool is_emptied = ::madvise(block->data_, block->capacity_, MADV_REMOVE) == 0;
-        (is_emptied ? emptied : free)[index].push_back(block);
-        return;
-      }
+      if (is_in_slab && kept_bytes > kept_in_slabs_max && try_to_empty(block)) return;
       if (is_in_slab || (fits && !slab_range.is_in_use())) {
         free[index].push_back(block);
         return;
@@ -169,6 +163,26 @@ struct IoBlockPools {
     }
     std::free(block->data_);
     delete block;
+  }
+
+  /// Returns the memory of a block in a slab to the system, and lists the block as emptied.
+  bool try_to_empty(IoBlock* block) {
+    // The kernel would round the length of a smaller block up, and clear its neighbors too.
+    const bool has_own_pages = block->capacity_ >= system_page_bytes;
+    if (!may_empty || !has_own_pages || ::madvise(block->data_, block->capacity_, MADV_REMOVE) != 0)
+      return false;
+    emptied[class_of(block->capacity_)].push_back(block);
+    return true;
+  }
+
+  void release_spare() {
+    const std::lock_guard lock(mutex);
+    for (std::size_t index = 0; index < largest; ++index) {
+      if (slab_range.is_in_use())
+        std::erase_if(free[index], [this](IoBlock* block) { return try_to_empty(block); });
+      else
+        release_all(free[index]);
+    }
   }
 
   static void release_all(std::vector<IoBlock*>& heap_blocks) {
@@ -216,6 +230,8 @@ struct IoBlockPools {
 
 void io_slabs::use() { IoBlockPools::get().use_slabs(SlabRange::Kind::owned); }
 void io_slabs::share() { IoBlockPools::get().use_slabs(SlabRange::Kind::shared); }
+
+void io_slabs::release_spare_blocks() { IoBlockPools::get().release_spare(); }
 
 std::optional<io_slabs::SharedSlabs> io_slabs::shared() {
   const int descriptor = slab_range.descriptor();

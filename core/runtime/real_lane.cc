@@ -17,6 +17,7 @@
 #include "core/check.h"
 #include "core/iobuf.h"
 #include "core/process/exit_cause.h"
+#include "core/runtime/idle_memory.h"
 #include "core/runtime/processor_wait.h"
 #include "core/runtime/real_lane_threads.h"
 #include "core/runtime/transfer.h"
@@ -129,6 +130,18 @@ std::uint64_t RealLane::random() {
 
 // --- Running ------------------------------------------------------------------------------------
 
+namespace {
+
+/// The caller must examine its condition again afterwards, as after a spurious wake-up.
+void wait_or_trim_heap(std::condition_variable& wakeup, std::unique_lock<std::mutex>& lock) {
+  if (!idle_memory::is_trim_due()) return wakeup.wait(lock);
+  lock.unlock();
+  idle_memory::trim_heap_if_due();
+  lock.lock();
+}
+
+}  // namespace
+
 void RealLane::run() {
   const exit_cause::SignalStack signal_stack;
   check(current_slot() == nullptr, "a thread runs one lane");
@@ -147,7 +160,7 @@ void RealLane::run() {
     loop(again);
   }
   std::unique_lock lock(standby_mutex_);
-  home_.wait(lock, [&] { return ended_; });
+  while (!ended_) wait_or_trim_heap(home_, lock);
   standby_stop_ = true;
   std::vector<std::thread> standbys = std::move(standbys_);
   lock.unlock();
@@ -185,7 +198,14 @@ void RealLane::loop(Runner& runner) {
     if (has_ready()) {
       poll(Nanos(0));
     } else if (busy_poll_finds_nothing()) {
-      poll(std::min(next_timer(), IoBuf::release_idle_blocks(now())));
+      if (release_idle_fibers()) {
+        idle_memory::release();
+        idle_memory::trim_heap_if_due();
+        // Each thread has a heap of its own, which only it can trim.
+        for (auto* idle_threads : {&pool_wakeup_, &watcher_wanted_, &standby_wakeup_, &home_})
+          idle_threads->notify_all();
+      }
+      poll(std::min({next_timer(), next_fiber_release(), IoBuf::release_idle_blocks(now())}));
     }
   }
   current_slot() = nullptr;
@@ -369,7 +389,7 @@ void RealLane::serve_pool() {
     if (queue == jobs_.end()) {
       if (pool_stop_) return;
       ++pool_idle_;
-      pool_wakeup_.wait(lock);
+      wait_or_trim_heap(pool_wakeup_, lock);
       --pool_idle_;
       continue;
     }
@@ -415,7 +435,7 @@ void RealLane::stand_by() {
   while (!standby_stop_) {
     if (has_watcher_) {
       ++standby_spare_;
-      watcher_wanted_.wait(lock);
+      wait_or_trim_heap(watcher_wanted_, lock);
       --standby_spare_;
       continue;
     }
@@ -473,7 +493,7 @@ bool RealLane::watch(std::unique_lock<std::mutex>& lock) {
   while (!standby_stop_ && !ended_) {
     if (idle_rounds > idle_rounds_max) {
       standby_asleep_.store(true);
-      if (brief_.load() == 0) standby_wakeup_.wait(lock);
+      if (brief_.load() == 0) wait_or_trim_heap(standby_wakeup_, lock);
       standby_asleep_.store(false);
       idle_rounds = 0;
       continue;

@@ -131,7 +131,7 @@ void ManagementListener::serve_rpc(std::unique_ptr<Transport> transport,
                                    PendingConnections::TicketPtr ticket) {
   const std::string name = "management:" + transport->peer().text;
   const ConnectionPtr connection(
-      new Connection(lane_, std::move(transport), programs_, ConnectionOptions{}, name));
+      new Connection(lane_, std::move(transport), programs_, {.budget = budget_}, name));
   connection->set_pending(std::move(ticket), Connection::KnownBy::message);
   const Error reason = connection->run();
   log_.debug("connection of {} ended: {}", connection->peer().text, describe(reason));

@@ -2,6 +2,7 @@
 // each to the RPC programs, the CLI server or the pool.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <list>
 #include <memory>
@@ -10,6 +11,7 @@
 
 #include "core/sync.h"
 #include "glusterd/server/guarded_program.h"
+#include "rpc/call_budget.h"
 #include "rpc/connection.h"
 #include "rpc/transport/transport.h"
 
@@ -29,7 +31,8 @@ class ManagementListener {
       std::function<void(std::unique_ptr<Transport>, PendingConnections::TicketPtr ticket)>;
 
   /// working_directory  the directory that may contain the file secure-access
-  /// remote_max         the maximum number of concurrent network connections
+  /// remote_max         the maximum number of concurrent network connections, if there are fibers
+  ///                    for so many
   ManagementListener(Lane& lane, PoolAccess& access, HostAccess& hosts, TransportOptions options,
                      std::string working_directory, std::size_t remote_max, ServeCli serve_cli,
                      ServeNode serve_node, ServeNode serve_provisioner)
@@ -37,7 +40,7 @@ class ManagementListener {
         access_(access),
         hosts_(hosts),
         options_(std::move(options)),
-        remote_max_(remote_max),
+        remote_max_(std::min(remote_max, budget_->connections_max())),
         working_directory_(std::move(working_directory)),
         serve_cli_(std::move(serve_cli)),
         serve_node_(std::move(serve_node)),
@@ -64,6 +67,9 @@ class ManagementListener {
   PoolAccess& access_;
   HostAccess& hosts_;
   const TransportOptions options_;
+  /// No management call waits for a later message, so only working calls have a budget.
+  const std::shared_ptr<CallBudget> budget_ =
+      std::make_shared<CallBudget>(CallBudget::Amounts{CallBudget::default_limits.front()});
   const std::size_t remote_max_;
   const std::string working_directory_;
   const ServeCli serve_cli_;

@@ -226,6 +226,7 @@ Result<RecordReader::Record> RecordReader::next_with_checksums(RecordSplitter& s
 /// The record mark has been consumed.
 Result<RecordReader::Record> RecordReader::read_record(RecordSplitter& splitter, std::size_t bytes,
                                                        bool is_lent) {
+  if (bytes > buffer_bytes) TRY_VOID(splitter.admit_large(bytes));
   TRY(const std::size_t body_bytes, find_payload(splitter, bytes));
   if (body_bytes > body_bytes_max)
     return bad_record(fmt::format("a message of {} bytes without its payload", body_bytes));
@@ -245,6 +246,7 @@ Result<RecordReader::Record> RecordReader::read_record(RecordSplitter& splitter,
 /// them.
 Result<RecordReader::Record> RecordReader::next_of_fragments(RecordSplitter& splitter,
                                                              std::size_t first_bytes) {
+  TRY_VOID(splitter.admit_large(limit_));  // the length is not known in advance
   std::vector<std::byte> whole;
   Mark mark{.bytes = first_bytes, .is_last = false};
   for (;;) {

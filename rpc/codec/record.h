@@ -31,6 +31,9 @@ class RecordSplitter {
   /// `head`: the first bytes of the record, at least as many as the last answer asked for. An
   /// answer that is not final asks for more bytes than it was shown.
   virtual Split split(std::span<const std::byte> head) = 0;
+  /// Called before memory is allocated for a record that does not fit into the reader's buffer. An
+  /// error ends the stream. May suspend.
+  virtual Result<Void> admit_large(std::size_t /*bytes*/) { return Void{}; }
 };
 
 /// Takes a stream apart into records. Memory is bounded by what has really

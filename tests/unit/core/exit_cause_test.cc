@@ -11,8 +11,11 @@
 #include <cstdlib>
 #include <fstream>
 #include <functional>
+#include <stdexcept>
 #include <string>
 
+#include "core/check.h"
+#include "core/log.h"
 #include "core/runtime/real_lane.h"
 
 namespace ashlar {
@@ -69,6 +72,24 @@ TEST(ExitCause, IsRecordedWithoutAFreeDescriptor) {
     std::abort();
   };
   EXPECT_EQ(record_after(crash), "SIGABRT");
+}
+
+TEST(ExitCause, IsLogged) {
+  const auto log_after = [](const std::function<void()>& crash) {
+    const std::string file = testing::TempDir() + "exit-log-" + std::to_string(::getpid());
+    record_after([&] {
+      log_sink::open(file);
+      crash();
+    });
+    std::string text;
+    std::getline(std::ifstream(file), text, '\0');
+    std::remove(file.c_str());
+    return text;
+  };
+  EXPECT_TRUE(log_after([] { check(false, "the moon is full"); }).contains("the moon is full"));
+  EXPECT_TRUE(log_after([] { throw std::runtime_error("no moon"); }).contains("no moon"));
+  EXPECT_TRUE(log_after([] { throw std::bad_alloc(); }).contains("out of memory"));
+  EXPECT_TRUE(log_after([] { ::raise(SIGBUS); }).contains("crashed with SIGBUS"));
 }
 
 TEST(ExitCause, IsAbsentAfterAKill) {

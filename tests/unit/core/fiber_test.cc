@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <fstream>
 #include <stdexcept>
 #include <thread>
 
@@ -229,6 +230,46 @@ TEST(SimLane, TimeJumpsToTheNextTimer) {
   lane.spawn([] { this_fiber::sleep_for(1000h); });
   lane.run();
   EXPECT_GE(lane.now(), 1000h);
+}
+
+/// A lane whose clock and turns the test controls.
+class ManualLane final : public Lane {
+ public:
+  using Lane::release_idle_fibers;
+  void post(Task task) override { spawn(std::move(task)); }
+  Nanos now() const override { return time; }
+  FileTime wall_time() const override { return {}; }
+  std::uint64_t random() override { return 4; }
+  void run_offloaded(Priority, Task& work) override { work(); }
+  void run_offloaded_brief(Task& work) override { work(); }
+  void stop() override {}
+  void run() override {
+    while (Fiber* fiber = take_ready()) resume(*fiber);
+  }
+  void run_burst(int fibers) {
+    for (int i = 0; i < fibers; ++i) spawn([] {});
+    run();
+  }
+
+  Nanos time{0};
+};
+
+TEST(Lane, FreesTheFibersThatStayIdle) {
+  const auto mappings = [] {
+    std::ifstream maps("/proc/self/maps");
+    return std::count(std::istreambuf_iterator<char>(maps), {}, '\n');
+  };
+  ManualLane lane;
+  const auto before = mappings();
+  for (int round = 0; round < 3; ++round, lane.time += 10s) {
+    lane.run_burst(1000);
+    EXPECT_FALSE(lane.release_idle_fibers()) << "they are in use";
+  }
+  EXPECT_GT(mappings(), before + 1000);
+  lane.run_burst(10);
+  EXPECT_TRUE(lane.release_idle_fibers());
+  EXPECT_LT(mappings(), before + 500);
+  lane.run_burst(1000);
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ class Echo final : public Program {
     if (call.procedure() == 2) go.wait();
     if (call.procedure() == 3) return;
     if (call.procedure() == 4) {
-      call.do_not_count();
+      call.do_not_count(CallState::blocked_lock);
       go.wait();
     }
     if (call.procedure() > 4) return call.refuse(onc::AcceptStatus::procedure_unavailable);

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "core/runtime/fiber_limit.h"
 #include "rpc/transport/shared_port.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/operations/dispatch.h"
@@ -159,6 +160,11 @@ Result<Void> Server::admit(Client& client, const std::string& caller) {
     return refuse(
         codes::slow_down,
         "The gateway has too many connections for this access key or address. Close idle ones.");
+  }
+  // A request needs a fiber for each brick that it waits for, so the connections do not bound them.
+  if (lane_.live_fibers() >= fibers_max() / 2) {
+    client.response->close_afterwards();
+    return refuse(codes::slow_down, "The gateway has too many requests in progress. Try again.");
   }
   client.admission = admitted_.take(caller, 1);
   client.ticket.reset();

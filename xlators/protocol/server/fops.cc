@@ -343,7 +343,7 @@ Result<typename F::Reply> run_limited(Server& server, Session& session, Incoming
   if constexpr (std::same_as<F, Write>) request.operations = write_ranges::count(op);
   const std::optional<Nanos> due = server.throttle().charge(request);
   const bool is_delayed = due && *due > server.lane().now();
-  if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count();
+  if (is_delayed && ++session.throttled <= uncounted_max) call.do_not_count(CallState::delayed);
   const Result<Void> waited = is_delayed ? server.throttle().wait(request, *due) : Void{};
   Result<typename F::Reply> outcome =
       waited ? run(server, session, call, op) : std::unexpected(waited.error());
@@ -367,7 +367,7 @@ Result<typename F::Reply> admit(Server& server, Session& session, IncomingCall& 
 /// gate could change their order.
 Result<Write::Reply> admit_after(WriteOrder::Place& place, Server& server, Session& session,
                                  IncomingCall& call, Write& op) {
-  if (++session.throttled <= uncounted_max) call.do_not_count();
+  if (++session.throttled <= uncounted_max) call.do_not_count(CallState::delayed);
   const bool may_run = place.wait_until_first() == Wake::signaled && !session.is_lost;
   Result<Write::Reply> outcome =
       may_run ? admit(server, session, call, op) : fail(Errno::notconn, "server");
@@ -382,6 +382,7 @@ Result<Write::Reply> admit_write(Server& server, Session& session, IncomingCall&
   const bool asks_for_offer = op.xdata.erase(relay::offer);
   if (op.xdata.contains(relay::token)) {
     TRY_VOID(server.relay().complete(op));
+    call.set_held_bytes(op.data.size());
     if (session.is_lost) return fail(Errno::notconn, "server");
   }
   const bool must_wait = op.xdata.contains(stream_keys::follows) && !place.is_first();
@@ -451,6 +452,15 @@ void record_change(Server& server, Session& session, const Call& call, const F& 
     server.checkpoints().record_change();
 }
 
+/// Turns a lock request into its form that does not wait, so that a free lock is still granted.
+template <class F>
+void forbid_waiting(F& op) {
+  if constexpr (AnyOf<F, Lk, Inodelk, Finodelk>)
+    op.cmd = op.cmd == LockCmd::setlkw ? LockCmd::setlk : LockCmd::reslk_lck;
+  else if constexpr (AnyOf<F, Entrylk, Fentrylk>)
+    op.cmd = EntrylkCmd::lock_nb;
+}
+
 template <class F>
 void serve_fop(Server& server, Session& session, IncomingCall& call) {
   XdrReader in(call.arguments());
@@ -468,10 +478,9 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   if (AnyOf<F, Xattrop, Fxattrop> && refusal == Errno::rofs && session.link->may_own_changes)
     server.stall_watch().wake_heal_daemons();
   std::optional<StallWatch::Request> watched;
-  if (may_wait_for_others(*op))
-    call.do_not_count();
-  else
-    watched.emplace(server.stall_watch());
+  const bool lacks_room = may_wait_for_others(*op) && !call.do_not_count(CallState::blocked_lock);
+  if (lacks_room) forbid_waiting(*op);
+  if (!may_wait_for_others(*op)) watched.emplace(server.stall_watch());
   if (refusal == Errno::ok)
     refusal = Error(protect_locked_objects(session, call.caller(), *op), "server");
   if constexpr (AnyOf<F, Xattrop, Fxattrop, Inodelk, Finodelk>)
@@ -485,6 +494,8 @@ void serve_fop(Server& server, Session& session, IncomingCall& call) {
   } else if (refusal == Errno::ok) {
     outcome = admit(server, session, call, *op);
   }
+  if (is_lock_fop<F> && lacks_room && !outcome && outcome.error() == Errno::again)
+    outcome = server.refuse_blocked_lock(session);
   std::int64_t number = glfs4::no_fd;
   if constexpr (AnyOf<F, Open, Opendir, Create>) {
     // A disconnected client has no fd table. Its file is closed when the reply is destroyed.
@@ -569,6 +580,14 @@ Split FopProgram::split(std::uint32_t procedure, std::span<const std::byte> argu
   if (procedure == Write::procedure) return after_dict(arguments, write_xdata_at);
   if (procedure == Put::procedure) return split_put(arguments);
   return Split::no_payload();
+}
+
+std::size_t FopProgram::reply_bytes(std::uint32_t procedure,
+                                    std::span<const std::byte> arguments) const {
+  constexpr std::size_t size_at = 16 + 8 + 8;  // after the gfid, the fd and the offset
+  const bool has_size = procedure == Read::procedure || procedure == Readdir::procedure ||
+                        procedure == Readdirp::procedure;
+  return has_size && arguments.size() > size_at ? XdrReader(arguments.subspan(size_at)).u32() : 0;
 }
 
 void FopProgram::serve(IncomingCall& call) {

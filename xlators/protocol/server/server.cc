@@ -6,6 +6,7 @@
 #include "core/process.h"
 #include "protocol/caller_flags.h"
 #include "protocol/cluster/thin_arbiter_link.h"
+#include "rpc/call_budget.h"
 
 namespace ashlar::server {
 namespace {
@@ -242,6 +243,12 @@ void Server::map_identity(Session& session, Call& call) {
   if (is_squashed || options_.manage_gids) call.time_flags &= ~caller_flags::privileges;
 }
 
+std::unexpected<Error> Server::refuse_blocked_lock(const Session& session) const {
+  log_.warning("refused a lock request of client {}: too many lock requests are waiting",
+               session.client->uid());
+  return raise(Errno::nolck, "too many lock requests are waiting on the brick");
+}
+
 // --- Losing a client ----------------------------------------------------------------------------
 
 /// Releases what a disconnected client held: first its locks, so that other clients can proceed,
@@ -405,6 +412,11 @@ void Server::dump(StateDump& out) const {
   if (lead_) lead_->dump(out);
   if (!rpc_) return;
   out.value("connections", rpc_->connection_count());
+  const CallBudget& budget = *rpc_->connection_options().budget;
+  out.value("connections-waiting-for-budget", budget.waiting_connections());
+  out.value("working-calls", budget.used(CallState::working).calls);
+  out.value("working-bytes", budget.used(CallState::working).bytes);
+  out.value("blocked-locks", budget.used(CallState::blocked_lock).calls);
   int number = 0;
   rpc_->for_each([&](Connection& connection) {
     const auto* session = connection.state<Session>();

@@ -40,6 +40,8 @@ class FopProgram final : public Program {
       : Program(msg::programs::glfs4, "GlusterFS 4.x v1"), server_(server) {}
   void serve(IncomingCall& call) override;
   Split split(std::uint32_t procedure, std::span<const std::byte> arguments) const override;
+  std::size_t reply_bytes(std::uint32_t procedure,
+                          std::span<const std::byte> arguments) const override;
   void connection_lost(Connection& connection) override;
   void connection_ended(Connection& connection) override;
 
@@ -107,6 +109,8 @@ class Server final : public Xlator,
   msg::SetvolumeReply set_volume(Connection& connection, const Dict& dict);
   /// Disconnects a client whose request has shown its release, and refuses its next handshakes.
   Error expel_earlier_release(Connection& connection, const Session& session);
+  /// The error for a lock request that would have to wait while too many others do.
+  std::unexpected<Error> refuse_blocked_lock(const Session& session) const;
   /// Maps the caller's ids and groups as the options want. May suspend (group look-up).
   void map_identity(Session& session, Call& call);
   void lost(Connection& connection);

@@ -66,9 +66,9 @@ bool CallInProgress::exempt() {
   // A blocking lock never counts. The end of the session must not wait for it either.
   if (is_exempt_ || kind_ == Kind::blocking_lock) return true;
   if (session_.exempted >= (kind_ == Kind::with_data ? with_data_max : others_max)) return false;
+  if (!call_.do_not_count(CallState::awaiting_message)) return false;
   is_exempt_ = true;
   ++session_.exempted;
-  call_.do_not_count();
   return true;
 }
 

@@ -123,7 +123,7 @@ Result<Ipc::Reply> Server::fop(Call& call, Ipc& op) {
     if (this_fiber::sleep_for(reading_time) == Wake::canceled) return raise(Errno::canceled);
     std::erase_if(awaited, [&](const ConnectionPtr& connection) {
       return !live_session(*connection) || connection->last_heard() >= began ||
-             connection->is_full();
+             connection->is_unread();
     });
   } while (!awaited.empty() && lane().now() - began < answer_time);
   std::string uids;

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "protocol/lock_keys.h"
+#include "rpc/call_budget.h"
 #include "tests/unit/body_ref.h"
 
 namespace ashlar {
@@ -535,6 +536,48 @@ TEST_P(OpenFileTest, SurvivesConnectionsThatBreakAllTheTime) {
     }
     network.faults.cut_one_in = 0;
     EXPECT_EQ(one.data, std::string(200, 'x'));
+  });
+}
+
+class CrowdedPairTest : public PairTest {};
+INSTANTIATE_TEST_SUITE_P(OneSeed, CrowdedPairTest, testing::Values(1));
+
+TEST_P(CrowdedPairTest, RefusesOnlyTheLocksThatWouldWaitBeyondTheBudget) {
+  with([&] {
+    const std::size_t room =
+        CallBudget::default_limits[std::to_underlying(CallState::blocked_lock)].calls;
+    std::size_t waiting = 0;
+    Semaphore released(0);
+    fake->on<Inodelk>([&](Call&, Inodelk& op) -> Result<Inodelk::Reply> {
+      if (op.volume == "free" || op.flock.type == Flock::unlock) return Inodelk::Reply{};
+      if (op.cmd == LockCmd::setlk) return fail(Errno::again);
+      ++waiting;
+      released.acquire();
+      return Inodelk::Reply{};
+    });
+    const auto lock = [&](const char* domain, auto type) {
+      const auto locked = send(Inodelk{.loc = Loc::of(inode(30)),
+                                       .volume = domain,
+                                       .cmd = LockCmd::setlkw,
+                                       .flock = {.type = type}},
+                               {.lk_owner = LkOwner::from_number(5)});
+      return locked ? Errno::ok : locked.error().code;
+    };
+    Nursery waiters;
+    for (std::size_t i = 0; i < room; ++i) {
+      waiters.spawn([&] { EXPECT_EQ(lock("held", Flock::write), Errno::ok); });
+      this_fiber::sleep_for(1ms);
+    }
+    this_fiber::sleep_for(1s);
+    EXPECT_EQ(lock("held", Flock::write), Errno::nolck);
+    EXPECT_EQ(lock("free", Flock::write), Errno::ok);
+    EXPECT_EQ(lock("held", Flock::unlock), Errno::ok);
+    EXPECT_EQ(waiting, room);
+    for (std::size_t i = 0; i < room; ++i) {
+      released.release();
+      this_fiber::sleep_for(1ms);
+    }
+    waiters.join();
   });
 }
 

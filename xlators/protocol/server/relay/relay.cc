@@ -158,7 +158,8 @@ void Relay::serve_fetch(IncomingCall& call) {
   if (!in.ok()) return call.refuse(onc::AcceptStatus::garbage_arguments);
   Result<Payload> part = fail(Errno::acces);
   if (is_admitted(call.connection())) {
-    call.do_not_count();  // the fetches for one slow client must not hold up those for others
+    // The fetches for one slow client must not hold up those for others.
+    call.do_not_count(CallState::delayed);
     part = parts_.take(id);
   }
   XdrWriter out = call.begin_reply();
