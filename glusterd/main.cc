@@ -19,17 +19,15 @@ namespace ashlar::glusterd {
 namespace {
 
 Result<Void> open_log(const Settings& settings) {
-  std::error_code error;
-  std::filesystem::create_directories(settings.log_directory, error);
-  if (error) {
-    return fail(static_cast<Errno>(error.value()), "glusterd",
-                "cannot make " + settings.log_directory);
-  }
-  if (!log_sink::open(settings.log_file))
+  if (!log_sink::open_when_possible(settings.log_file))
     return fail(last_errno(), "glusterd", "cannot write the log " + settings.log_file);
   log_sink::set_level(settings.log_level);
   log_sink::set_uses_syslog(settings.logs_to_syslog);
   log_sink::set_uses_local_time(settings.logs_local_time);
+  std::error_code error;
+  std::filesystem::create_directories(settings.log_directory, error);
+  if (error)
+    Log("management").warning("cannot make {}: {}", settings.log_directory, error.message());
   return Void{};
 }
 

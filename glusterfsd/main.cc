@@ -13,6 +13,7 @@
 
 #include "client/arguments.h"
 #include "client/places.h"
+#include "core/log/log_settings.h"
 #include "core/log/log_writer.h"
 #include "core/process/daemon.h"
 #include "core/process/exit_cause.h"
@@ -83,7 +84,7 @@ void place_run_files(Arguments& arguments) {
 Result<Void> prepare(const Arguments& arguments) {
   const std::string log =
       arguments.log_file.empty() ? default_log_file(arguments) : arguments.log_file;
-  if (!log_sink::open(log))
+  if (!log_sink::open_when_possible(log))
     return fail(last_errno(), "glusterfs", fmt::format("cannot write the log {}", log));
   log_sink::set_level(arguments.log_level);
   raise_descriptor_limit();

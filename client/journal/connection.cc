@@ -10,6 +10,7 @@
 
 #include "client/places.h"
 #include "client/volfile_follower.h"
+#include "core/log/log_settings.h"
 #include "core/runtime/real_lane.h"
 #include "core/text/units.h"
 #include "volfiles/volfile.h"
@@ -84,7 +85,7 @@ Result<Void> with_graph(const std::string& volume, const Tool& tool, const Graph
   if (::geteuid() != 0)
     return fail(Errno::perm, {}, "only root on a node of the pool may " + tool.purpose);
   const std::string log = fmt::format("{}/{}.log", places::log_dir, tool.name);
-  if (!log_sink::open(log)) return fail(last_errno(), {}, "cannot write " + log);
+  if (!log_sink::open_when_possible(log)) return fail(last_errno(), {}, "cannot write " + log);
   log_sink::set_level(tool.log_level);
   Result<Void> outcome = Void{};
   RealLane lane;

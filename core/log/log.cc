@@ -15,6 +15,7 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <filesystem>
 #include <map>
 #include <mutex>
@@ -34,6 +35,7 @@ constexpr std::array<std::string_view, 10> level_names = {
     "WARNING", "NOTICE",    "INFO",  "DEBUG",    "TRACE"};
 constexpr std::string_view level_letters = " MACEWNIDT";
 constexpr std::int64_t period_s = 10;
+constexpr std::chrono::seconds open_interval(2);
 
 struct Place {
   std::int64_t period = 0;
@@ -45,6 +47,8 @@ struct Sink {
   std::mutex mutex;
   std::atomic<int> fd = STDERR_FILENO;  // write_fatal() reads it without the mutex
   std::string path = "-";
+  /// Set while `path` could not be opened. `fd` is then the file before its rotation, or -1.
+  std::optional<std::chrono::steady_clock::time_point> next_open;
   std::map<std::pair<const char*, std::uint32_t>, Place> places;
   std::atomic<LogLevel> level = LogLevel::info;      // the volume's, or else own_level
   std::atomic<LogLevel> own_level = LogLevel::info;  // from the command line or the program
@@ -128,9 +132,36 @@ bool send_to_syslog(int& socket, LogLevel level, std::string_view line) {
   return ::sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
 }
 
+/// Returns -1 and sets errno if the file or its directory cannot be made.
+int open_file(const std::string& path) {
+  if (path == "-") return STDERR_FILENO;
+  // The mode is explicit, because a brick or a mount has cleared its umask by the second attempt.
+  int directory_error = 0;
+  std::filesystem::path directory;
+  for (const auto& name : std::filesystem::path(path).parent_path()) {
+    directory /= name;
+    if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST && directory_error == 0)
+      directory_error = errno;
+  }
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (fd < 0 && errno == ENOENT && directory_error != 0) errno = directory_error;
+  return fd;
+}
+
+void use_file(Sink& s, int fd) {
+  if (const int old = s.fd.exchange(fd); old >= 0 && old != STDERR_FILENO) ::close(old);
+  s.next_open.reset();
+}
+
+void open_later(Sink& s) { s.next_open = std::chrono::steady_clock::now() + open_interval; }
+
 void emit(Sink& s, LogLevel level, std::string_view line) {
-  if (s.volume.uses_syslog.value_or(s.uses_syslog)) {
-    if (send_to_syslog(s.syslog_fd, level, line)) return;
+  if (s.next_open && std::chrono::steady_clock::now() >= *s.next_open) {
+    open_later(s);
+    if (const int fd = open_file(s.path); fd >= 0) use_file(s, fd);
+  }
+  if (s.fd < 0 || s.volume.uses_syslog.value_or(s.uses_syslog)) {
+    if (send_to_syslog(s.syslog_fd, level, line) || s.fd < 0) return;
   } else if (level <= s.volume.syslog_level) {
     send_to_syslog(s.syslog_fd, level, line);  // the file gets the line in any case
   }
@@ -170,21 +201,35 @@ bool parse_log_level(std::string_view text, LogLevel& out) {
 namespace log_sink {
 
 bool open(const std::string& path) {
-  int fd = STDERR_FILENO;
-  if (path != "-") {
-    std::error_code ignored;  // the open below reports what matters
-    std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-    fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (fd < 0) return false;
-  }
+  const int fd = open_file(path);
+  if (fd < 0) return false;
   Sink& s = sink();
   std::lock_guard lock(s.mutex);
-  if (const int old = s.fd.exchange(fd); old != STDERR_FILENO) ::close(old);
+  use_file(s, fd);
   s.path = path;
   return true;
 }
 
-void reopen() { open(std::string(sink().path)); }
+bool is_fault_of_file_system(int code) {
+  return code == ENOSPC || code == EDQUOT || code == EROFS || code == EIO;
+}
+
+bool open_when_possible(const std::string& path) {
+  if (open(path)) return true;
+  const int code = errno;
+  if (!is_fault_of_file_system(code)) return false;
+  {
+    Sink& s = sink();
+    std::lock_guard lock(s.mutex);
+    if (s.path != path) use_file(s, -1);
+    s.path = path;
+    open_later(s);
+  }
+  Log("log").warning("cannot open {}: {}; trying again later", path, std::strerror(code));
+  return true;
+}
+
+void reopen() { open_when_possible(std::string(sink().path)); }
 void set_level(LogLevel level) { sink().level = sink().own_level = level; }
 LogLevel level() { return sink().level.load(std::memory_order_relaxed); }
 void set_observer(void (*observer)(LogLevel, std::string_view)) { sink().observer = observer; }

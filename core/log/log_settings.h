@@ -2,10 +2,17 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "core/log.h"
 
 namespace ashlar::log_sink {
+
+/// Whether the errno says that the file system is full, read-only or failing.
+bool is_fault_of_file_system(int code);
+/// As open(), but such a fault is no error. Lines then go to
+/// syslog, and every few seconds one of them tries to open the file again.
+bool open_when_possible(const std::string& path);
 
 /// Sends lines to syslog instead of the file. A line that syslog does not accept goes to the file.
 void set_uses_syslog(bool is_used);

@@ -1,6 +1,13 @@
 // Doctor checks of free space and inodes for bricks, the working directory and the logs.
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cstring>
+#include <filesystem>
+
+#include "core/log/log_settings.h"
+#include "core/storage/files.h"
 #include "glusterd/doctor/checks.h"
 
 namespace ashlar::glusterd {
@@ -8,7 +15,7 @@ namespace {
 
 // Free space below the first limit is a warning. Below the second, writes begin to fail.
 constexpr double low_percent = 10, lowest_percent = 2;
-constexpr std::uint64_t daemon_bytes_min = std::uint64_t{100} << 20;
+constexpr std::uint64_t daemon_bytes_min = std::uint64_t{100} << 20, daemon_inodes_min = 100;
 
 void check_free_percent(const ProblemKind& kind, const std::string& what, std::uint64_t free,
                         std::uint64_t total, const std::string& remedy, Findings& findings,
@@ -22,6 +29,24 @@ void check_free_percent(const ProblemKind& kind, const std::string& what, std::u
     findings.problem(kind, text, remedy);
   else if (percent < low_percent)
     findings.warning(kind, text, remedy);
+}
+
+/// Returns what keeps the directory from taking new files, or nothing. Blocks.
+std::optional<std::string> shortage_in(const std::string& directory) {
+  // The directory is missing if its file system was full when glusterd started.
+  std::filesystem::path present = directory;
+  std::error_code ignored;
+  while (present.has_relative_path() && !std::filesystem::exists(present, ignored))
+    present = present.parent_path();
+  const FileSystemFacts space = file_system_of(present);
+  if (space.bytes_total != 0 && space.bytes_free < daemon_bytes_min)
+    return fmt::format("has {} MiB left", space.bytes_free >> 20);
+  if (space.inodes_total != 0 && space.inodes_free < daemon_inodes_min)
+    return fmt::format("has {} inodes left", space.inodes_free);
+  // Only an attempt reveals a quota, a read-only file system or a failing disk.
+  const Descriptor probe(::open(present.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+  if (probe || !log_sink::is_fault_of_file_system(errno)) return std::nullopt;
+  return fmt::format("accepts no new file: {}", std::strerror(errno));
 }
 
 }  // namespace
@@ -44,11 +69,12 @@ void check_space(Services& services, const NodeFacts& facts, Findings& all) {
   }
   const Settings& settings = services.settings;
   for (const std::string* directory : {&settings.working_directory, &settings.log_directory}) {
-    const FileSystemFacts space = offload([&] { return file_system_of(*directory); });
-    if (space.bytes_total == 0 || space.bytes_free >= daemon_bytes_min) continue;
-    all.problem(coded("node-space-low"),
-                fmt::format("{} has {} MiB left", *directory, space.bytes_free >> 20),
-                "Changes of volumes need to be written there: make room");
+    const std::optional<std::string> shortage = offload([&] { return shortage_in(*directory); });
+    if (!shortage) continue;
+    all.problem(coded("node-space-low"), fmt::format("{} {}", *directory, *shortage),
+                directory == &settings.log_directory
+                    ? "Processes that cannot create their log use syslog meanwhile: make room"
+                    : "Changes of volumes need to be written there: make room");
   }
   all.otherwise_good("space", "bricks, configuration and logs have room");
 }

@@ -8,7 +8,7 @@
 #include <mutex>
 
 #include "client/libgfapi/instance/instance.h"
-#include "core/log.h"
+#include "core/log/log_settings.h"
 
 namespace ashlar::gfapi {
 namespace {
@@ -92,7 +92,7 @@ int glfs_set_logging(glfs_t* fs, const char* logfile, int loglevel) noexcept {
   if (loglevel > static_cast<int>(LogLevel::trace)) return failed(EINVAL);
   if (loglevel >= 0) log_sink::set_level(static_cast<LogLevel>(loglevel));
   // An unwritable log does not fail the call; errno has the reason.
-  log_sink::open(logfile ? logfile : fs->default_log_file());
+  log_sink::open_when_possible(logfile ? logfile : fs->default_log_file());
   return 0;
 }
 
