@@ -147,15 +147,11 @@ void remove_all_back_refs(const Node& node) {
 }
 
 Result<std::vector<Ancestor>> ancestors_of_directory(const Brick& brick, const Gfid& gfid) {
-  constexpr std::size_t depth_max = 4096;
   std::vector<Ancestor> chain;
-  Gfid at = gfid;
-  while (!at.is_root()) {
-    if (chain.size() >= depth_max) return brick.fail(Errno::loop);
-    TRY(EntryLocation location, brick.directory_location(at));
+  TRY_VOID(brick.walk_up(gfid, [&](const Gfid& at, EntryLocation location) {
     chain.push_back({.gfid = at, .name = std::move(location.name)});
-    at = location.parent;
-  }
+    return true;
+  }));
   chain.push_back({.gfid = Gfid::root(), .name = "/"});
   std::ranges::reverse(chain);
   return chain;

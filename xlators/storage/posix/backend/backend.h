@@ -23,6 +23,7 @@
 #include "protocol/names/reserved_names.h"
 #include "xlators/storage/posix/backend/btrfs_commits.h"
 #include "xlators/storage/posix/backend/change_counter.h"
+#include "xlators/storage/posix/backend/deep_directories.h"
 #include "xlators/storage/posix/backend/file_system.h"
 #include "xlators/storage/posix/fragments/change_records.h"
 #include "xlators/storage/posix/fragments/fragment_epochs.h"
@@ -295,11 +296,16 @@ class Brick {
   Errno remove_directory_handle(const Gfid& gfid, const Gfid& parent, std::string_view name) const;
   /// errors  noent: no handle · inval: not the handle of a directory
   Result<EntryLocation> directory_location(const Gfid& gfid) const;
+  /// Calls `visit` with the directory and its location, then likewise with its parent, and so on
+  /// until it returns false or the root is reached. The root is not visited.
+  /// errors  as directory_location · loop: the handles lead back to a directory
+  Result<Void> walk_up(const Gfid& gfid,
+                       const std::function<bool(const Gfid&, EntryLocation)>& visit) const;
   /// Opens a directory by its handle, and verifies its gfid.
   /// errors  noent: no handle, or one that dangles · notdir · stale: another directory is there
-  /// cost  2 syscalls; beyond a depth of 40 levels, more in proportion to the depth
+  /// cost  2 syscalls; beyond a depth of 40 levels, 3 more for each level up to an open ancestor
   Result<SharedFd> open_directory(const Gfid& gfid) const;
-  /// The path in the volume, "/a/b". errors  as directory_location
+  /// The path in the volume, "/a/b". errors  as walk_up
   Result<std::string> volume_path(const Gfid& gfid) const;
 
   std::unexpected<Error> fail(Errno code, std::string detail = {}) const {
@@ -321,7 +327,9 @@ class Brick {
   Result<Void> open_checksums(const Log& log);
   Result<Void> own_root();
   void begin_cache_epoch(const Log& log);
-  Result<Descriptor> open_deep_directory(const Gfid& gfid) const;
+  Result<SharedFd> verify_directory(Descriptor directory, const Gfid& gfid) const;
+  Result<SharedFd> open_deep_directory(const Gfid& gfid) const;
+  Result<SharedFd> open_from_ancestor(const Gfid& gfid, bool uses_open_ones) const;
   Errno retire_handle(const LastName& file, bool is_held) const;
   Result<Void> restore_handle(const LastName& file, bool is_held) const;
 
@@ -339,6 +347,7 @@ class Brick {
   std::size_t xattr_limit_ = 0;
   std::string cache_epoch_;
   mutable ChangeCounter directory_changes_;
+  mutable DeepDirectories deep_directories_;
   mutable BtrfsCommits btrfs_commits_;
   mutable std::atomic<std::int64_t> repairs_ = 0;
   std::unique_ptr<ChangeRecords> changes_ = std::make_unique<ChangeRecords>();

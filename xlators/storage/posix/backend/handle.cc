@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <climits>
+#include <ranges>
+#include <set>
 
 #include "xlators/storage/posix/backend/back_refs.h"
 #include "xlators/storage/posix/checksums/checksums.h"
@@ -14,7 +16,7 @@ namespace {
 
 constexpr std::size_t handle_text_max = 512;
 constexpr std::size_t handle_prefix = 12;  // "../../aa/bb/"
-constexpr int depth_max = 4096;            // more levels than this is a loop of handles
+constexpr int directory_flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
 
 void write_hex(char* out, std::uint8_t byte) {
   constexpr char digits[] = "0123456789abcdef";
@@ -291,16 +293,28 @@ Result<EntryLocation> Brick::directory_location(const Gfid& gfid) const {
   return place;
 }
 
+Result<Void> Brick::walk_up(const Gfid& gfid,
+                            const std::function<bool(const Gfid&, EntryLocation)>& visit) const {
+  std::set<Gfid> seen;
+  for (Gfid at = gfid; !at.is_root();) {
+    if (!seen.insert(at).second) return fail(Errno::loop);
+    TRY(EntryLocation place, directory_location(at));
+    const Gfid directory = std::exchange(at, place.parent);
+    if (!visit(directory, std::move(place))) break;
+  }
+  return Void{};
+}
+
 Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
   if (gfid.is_root()) return shared_root_;
-  const int fd =
-      ::openat(first_level(gfid), HandleName(gfid).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  Descriptor directory(fd);
-  if (fd < 0) {
-    if (errno != ELOOP && errno != ENAMETOOLONG) return fail(last_errno());
-    TRY(directory, open_deep_directory(gfid));
-  }
-  // A handle that an interrupted rename left behind may lead to another directory of that name.
+  Descriptor directory(::openat(first_level(gfid), HandleName(gfid).c_str(), directory_flags));
+  if (directory) return verify_directory(std::move(directory), gfid);
+  if (errno != ELOOP && errno != ENAMETOOLONG) return fail(last_errno());
+  return open_deep_directory(gfid);
+}
+
+/// A handle that an interrupted rename left behind may lead to another directory of that name.
+Result<SharedFd> Brick::verify_directory(Descriptor directory, const Gfid& gfid) const {
   Result<Gfid> found = read_gfid(Node::of_fd(directory.get()));
   if (!found) return fail(found.error().code == Errno::nodata ? Errno::stale : found.error().code);
   if (*found != gfid)
@@ -309,32 +323,48 @@ Result<SharedFd> Brick::open_directory(const Gfid& gfid) const {
   return std::make_shared<const Descriptor>(std::move(directory));
 }
 
-/// The kernel follows at most 40 symbolic links, so this walks up by handles, then down by names.
-Result<Descriptor> Brick::open_deep_directory(const Gfid& gfid) const {
+/// The kernel follows at most 40 symbolic links. A program that descends has just used the parent,
+/// and one that ascends a child. Either may have been moved or replaced since, so only the walk
+/// from the root decides that the directory cannot be opened.
+Result<SharedFd> Brick::open_deep_directory(const Gfid& gfid) const {
+  TRY(const EntryLocation place, directory_location(gfid));
+  Result<SharedFd> opened = fail(Errno::noent);
+  if (const SharedFd child = deep_directories_.find_child(gfid))
+    if (Descriptor above(::openat(child->get(), "..", directory_flags)); above)
+      opened = verify_directory(std::move(above), gfid);
+  if (!opened) opened = open_from_ancestor(gfid, true);
+  if (!opened) opened = open_from_ancestor(gfid, false);
+  if (opened) deep_directories_.add(gfid, place.parent, *opened);
+  return opened;
+}
+
+/// Walks up by handles to the root or to an open directory, and then down by names.
+Result<SharedFd> Brick::open_from_ancestor(const Gfid& gfid, bool uses_open_ones) const {
   std::vector<std::string> chain;
-  for (Gfid at = gfid; !at.is_root();) {
-    if (chain.size() >= depth_max) return fail(Errno::loop);
-    TRY(EntryLocation place, directory_location(at));
+  SharedFd ancestor;
+  TRY_VOID(walk_up(gfid, [&](const Gfid&, EntryLocation place) {
     chain.push_back(std::move(place.name));
-    at = place.parent;
+    if (uses_open_ones) ancestor = deep_directories_.find(place.parent);
+    return ancestor == nullptr;
+  }));
+  Descriptor at;
+  for (const std::string& name : chain | std::views::reverse) {
+    const int above = at ? at.get() : ancestor ? ancestor->get() : root();
+    const int fd = ::openat(above, name.c_str(), directory_flags | O_NOFOLLOW);
+    if (fd < 0) return fail(last_errno());
+    at = Descriptor(fd);
   }
-  Descriptor at(::openat(root(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  for (auto step = chain.rbegin(); at && step != chain.rend(); ++step)
-    at = Descriptor(
-        ::openat(at.get(), step->c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-  if (!at) return fail(last_errno());
-  return at;
+  return verify_directory(std::move(at), gfid);
 }
 
 Result<std::string> Brick::volume_path(const Gfid& gfid) const {
+  std::vector<std::string> names;
+  TRY_VOID(walk_up(gfid, [&](const Gfid&, EntryLocation place) {
+    names.push_back(std::move(place.name));
+    return true;
+  }));
   std::string path;
-  int levels = 0;
-  for (Gfid at = gfid; !at.is_root();) {
-    if (++levels > depth_max) return fail(Errno::loop);
-    TRY(EntryLocation place, directory_location(at));
-    path.insert(0, "/" + place.name);
-    at = place.parent;
-  }
+  for (const std::string& name : names | std::views::reverse) path.append("/").append(name);
   return path.empty() ? std::string("/") : path;
 }
 

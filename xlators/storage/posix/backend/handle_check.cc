@@ -179,6 +179,7 @@ class HandleScan {
     if (handle->state == Handle::State::nameless) add(Kind::nameless_file, at.gfid, handle->st);
     if (handle->state == Handle::State::dangling) add(Kind::dangling_handle, at.gfid, handle->st);
     if (handle->state != Handle::State::directory) return;
+    recent_directories_[directories_++ % recent_directories_.size()] = handle->directory;
     if (const Errno code = list(at, handle->directory->get()); code != Errno::ok)
       add_problem(fsck::gfid_path(at.gfid), Error(code));
   }
@@ -256,6 +257,10 @@ class HandleScan {
   const Brick& brick_;
   const std::int64_t now_s_;
   std::uint64_t work_ = 0;
+  /// Gfids come in random order, so these are spread over a deep tree, and shorten the way to the
+  /// next directory.
+  std::array<SharedFd, 128> recent_directories_;
+  std::size_t directories_ = 0;
   fsck::ScanReply reply_;
 };
 

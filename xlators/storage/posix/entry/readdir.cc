@@ -443,8 +443,9 @@ Result<Readdirp::Reply> Posix::list_ancestry(Call& call, Readdirp& op) {
   };
   auto add_directories = [&](const Gfid& gfid) -> Result<Void> {
     TRY(const std::vector<Ancestor> chain, ancestors_of_directory(*brick_, gfid));
+    SharedFd directory;  // a deep directory is opened from its parent, if that is still open
     for (const Ancestor& step : chain) {
-      TRY(const SharedFd directory, brick_->open_directory(step.gfid));
+      TRY(directory, brick_->open_directory(step.gfid));
       TRY_VOID(add(step.gfid, step.name, Node::of_fd(directory->get())));
     }
     return Void{};

@@ -22,7 +22,7 @@ struct Faults {
   std::atomic<int> syncs_to_fail = 0;
   std::atomic<int> reads_until_failure = 0;  ///< At 1, the next read of one whole block fails.
   std::atomic<off_t> bad_sector = -1;        ///< A read ends before this offset, or fails at it.
-  std::atomic<int> full_syncs = 0, data_syncs = 0;
+  std::atomic<int> full_syncs = 0, data_syncs = 0, link_reads = 0;
   std::atomic<const char*> unreadable_xattr = nullptr;
   std::atomic<const char*> unwritable_xattr = nullptr;
   std::atomic<std::size_t> writable_bytes = 0;           ///< Of that xattr, as in a full inode.
@@ -100,6 +100,7 @@ int __wrap_renameat(int from_dir, const char* from, int to_dir, const char* to) 
                                                 : __real_renameat(from_dir, from, to_dir, to);
 }
 ssize_t __wrap_readlinkat(int dirfd, const char* name, char* text, size_t size) {
+  ++faults.link_reads;
   const char* faulty = faults.unreadable_link;
   return faulty && std::string_view(name).ends_with(faulty)
              ? fail_with(EIO)
@@ -765,6 +766,43 @@ TEST_F(PosixFaultTest, TheCacheEpochChangesOnlyAfterAnUncleanStopOnAnotherMount)
   EXPECT_EQ(epoch_after("old" + stopped.substr(stopped.find('\n'))), "old");
   EXPECT_EQ(epoch_after("old" + this_mount), "old");
   EXPECT_NE(epoch_after("old\nanother mount"), "old");
+}
+
+TEST_F(PosixFaultTest, ADeepTreeIsWalkedDownAndUpAtAConstantCostForEachLevel) {
+  constexpr int depth = 4200;  // beyond the cache of descriptors, and beyond PATH_MAX
+  std::vector<Gfid> gfids;
+  serve([&] {
+    for (InodePtr at = root(); gfids.size() < depth; gfids.push_back(at->gfid()))
+      at = mkdir(at, "d");
+  });
+  const auto level = [&](int number) { return graph->inodes().intern(gfids[number], S_IFDIR); };
+  serve([&] {
+    const auto reply =
+        must(Getxattr{.loc = Loc::of(level(depth - 1)), .name_ = "glusterfs.gfidtopath"});
+    EXPECT_EQ(reply.dict.get_text("glusterfs.gfidtopath")->size(), 2u * depth);
+  });
+  serve([&] {
+    faults.link_reads = 0;
+    for (int i = 0; i < depth; ++i) must(Stat{.loc = Loc::of(level(i))});
+    for (int i = depth - 2; i >= 0; --i) must(Rmdir{.loc = Loc::of(level(i), "d")});
+    EXPECT_LE(faults.link_reads, 6 * depth);
+  });
+}
+
+TEST_F(PosixFaultTest, ADeepDirectoryIsFoundAfterItsOpenChildHasMoved) {
+  std::vector<Gfid> gfids;
+  serve([&] {
+    for (InodePtr at = root(); gfids.size() < 60; gfids.push_back(at->gfid())) at = mkdir(at, "d");
+  });
+  const auto level = [&](int number) { return graph->inodes().intern(gfids[number], S_IFDIR); };
+  serve([&] {
+    const InodePtr child = level(59);
+    must(Stat{.loc = Loc::of(child)});
+    std::string deep = path("d");
+    for (int i = 0; i < 59; ++i) deep += "/d";
+    ASSERT_EQ(::rename(deep.c_str(), path("moved").c_str()), 0);
+    EXPECT_EQ(error_of(Lookup{.loc = Loc::of(level(58), "moved")}), Errno::noent);
+  });
 }
 
 }  // namespace
