@@ -10,6 +10,7 @@
 #include "core/log/log_settings.h"
 #include "core/process/exit_cause.h"
 #include "core/reports/report.h"
+#include "core/runtime/real_lane.h"
 #include "core/text/name_text.h"
 #include "glusterd/pool/longest_pause.h"
 #include "glusterd/services/process.h"
@@ -44,6 +45,22 @@ Result<Void> make_directory_of(const std::string& file) {
   if (!error) return Void{};
   return fail(static_cast<Errno>(error.value()), "glusterd",
               fmt::format("cannot make {}", directory.string()));
+}
+
+/// Runs the program until it has become a daemon. That occupies a thread of the pool, and the
+/// program meanwhile asks for its volfile, for which glusterd needs such a thread too. The pool
+/// belongs to the process, and so does the limit. Suspends.
+Result<ProgramEnd> launch(const ServiceNames& names, const std::vector<std::string>& words) {
+  static_assert(ServiceProcess::starts_max <= RealLane::threads_max / 2);
+  static Semaphore turns(ServiceProcess::starts_max);
+  if (turns.acquire() != Wake::signaled) return fail(Errno::canceled, "glusterd");
+  Result<ProgramEnd> end = offload([&]() -> Result<ProgramEnd> {
+    TRY_VOID(make_directory_of(names.pid_file));
+    TRY_VOID(make_directory_of(names.socket));
+    return run_for_errors(words, start_wait);
+  });
+  turns.release();
+  return end;
 }
 
 /// Sends requests to a control socket. It stays valid if its ServiceProcess is destroyed meanwhile.
@@ -114,12 +131,7 @@ Result<Void> ServiceProcess::run(const std::vector<std::string>& command) {
     if (this_fiber::sleep_for(end_poll) == Wake::canceled) return fail(Errno::canceled, "glusterd");
   std::vector<std::string> words = command;
   if (log_sink::uses_local_time()) words.emplace_back("--localtime-logging");
-  TRY(const ProgramEnd end, offload([&]() -> Result<ProgramEnd> {
-        TRY_VOID(make_directory_of(service_.pid_file));
-        TRY_VOID(make_directory_of(service_.socket));
-        TRY_VOID(make_directory_of(service_.log_file));
-        return run_for_errors(words, start_wait);
-      }));
+  TRY(const ProgramEnd end, launch(service_, words));
   if (end.status != 0) {
     const std::string outcome = end.last_error.empty()
                                     ? fmt::format("ended with status {}", end.status)

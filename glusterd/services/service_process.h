@@ -43,6 +43,9 @@ std::string service_socket(const std::string& run_directory, std::string_view pi
 
 class ServiceProcess {
  public:
+  /// So many processes start at a time, and further calls of run() wait for their turn.
+  static constexpr std::size_t starts_max = 16;
+
   ServiceProcess(Lane& lane, ServiceNames names);
   virtual ~ServiceProcess();
 

@@ -3,6 +3,7 @@
 
 #include "core/process/exit_cause.h"
 #include "core/reports/report.h"
+#include "core/runtime/real_lane.h"
 #include "core/runtime/sim_lane.h"
 #include "fixtures.h"
 
@@ -157,6 +158,27 @@ TEST(ProcessSupervisor, ReportsRepeatedCrashesAndForgetsThem) {
     supervisor.steps_after(600);
     EXPECT_EQ(supervisor.restart_facts("a").crashes, 0u);
   });
+}
+
+TEST(ServiceProcess, StartsSomeProcessesAtATime) {
+  const TempDir directory;
+  const ServiceNames names{.pid_file = directory.path() + "/run/pid",
+                           .socket = directory.path() + "/run/socket"};
+  // Each program reports how many have started and not ended, and then fails.
+  const std::string script =
+      "cd $0/run; : >$$; sleep 0.1; set -- *; echo $# >>../counts; rm $$; exit 1";
+  RealLane lane;
+  lane.spawn([&] {
+    parallel(std::vector<int>(3 * ServiceProcess::starts_max), [&](int) {
+      return ServiceProcess(lane, names).run({"/bin/sh", "-c", script, directory.path()});
+    });
+    lane.stop();
+  });
+  lane.run();
+  std::ifstream file(directory.path() + "/counts");
+  const std::vector<std::size_t> counts(std::istream_iterator<std::size_t>(file), {});
+  ASSERT_EQ(counts.size(), 3 * ServiceProcess::starts_max);
+  EXPECT_LE(std::ranges::max(counts), ServiceProcess::starts_max);
 }
 
 }  // namespace
