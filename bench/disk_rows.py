@@ -66,7 +66,7 @@ class _Contender:
         if step.needs == "empty caches":
             self._mount.unmount()
             self._volume.stop()
-            _for_all(slow_disks.SlowDisk.remount, self._disks)
+            _for_all(lambda disk: disk.remount(step.read_ahead_kib), self._disks)
             self.start()
         elif step.needs == "old files":
             run(["sh", "-c", "tar -c tree mirror | cat >/dev/null"], cwd=self.top, timeout_s=LIMIT_S)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from lib.shell import run
+from slow_disks import USUAL_READ_AHEAD_KIB
 
 LIMIT_S = 600
 _DIRECTORIES = 10
@@ -20,6 +21,7 @@ class Step:
     operations: int
     work: Callable[[Path], object]
     needs: Literal["nothing", "empty caches", "old files", "a brick down"] = "nothing"
+    read_ahead_kib: int = USUAL_READ_AHEAD_KIB  # of the disks; it takes effect with "empty caches"
 
 
 def _file(top: Path, number: int) -> Path:
@@ -100,6 +102,7 @@ def make_steps(source: Path, files: int, image_mib: int) -> list[Step]:
         Step("`ls -lR`, cold", files, shell("ls -lR tree"), "empty caches"),
         Step("Read all files, cold", files, shell("tar -c tree | cat"), "empty caches"),
         Step("Read one file, cold", 10, shell("for n in {0..9}; do cat tree/d$n/f$n; done"), "empty caches"),
+        Step("Read a stream, 1 MiB, long read-ahead", image_mib, shell("cat image"), "empty caches", 2560),
         Step("Read a stream, 1 MiB", image_mib, shell("cat image"), "empty caches"),
         Step("Overwrite", half, _each(range(half), _overwrite), "old files"),
         Step("Append", half, _each(range(half, files), _append)),

@@ -8,6 +8,8 @@ from typing import Any, NamedTuple
 from lib.shell import run, wait_for
 
 _DISK_BYTES = 4 << 30
+# The kernel's default for a disk. A loop device keeps the value of its earlier use, so each mount sets it.
+USUAL_READ_AHEAD_KIB = 128
 
 
 class Model(NamedTuple):
@@ -20,10 +22,14 @@ class Model(NamedTuple):
 MODELS = {"hdd": Model(8000, 8000, 200), "ssd": Model(100, 1000, 500)}
 
 
+def _device_of(path: Path) -> Path:
+    device = path.stat().st_dev
+    return Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}")
+
+
 def requests_of_disk(path: Path) -> tuple[int, int]:
     """The kernel's counts of completed reads and flushes on the device that holds `path`."""
-    device = path.stat().st_dev
-    columns = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()
+    columns = (_device_of(path) / "stat").read_text().split()
     return int(columns[0]), int(columns[15])
 
 
@@ -42,13 +48,14 @@ class SlowDisk:
         self._server = subprocess.Popen([server, image, self._file, *map(str, model)], stdout=subprocess.PIPE)
         assert self._server.stdout and self._server.stdout.readline(), "the imitated disk did not start"
 
-    def mount(self) -> None:
+    def mount(self, read_ahead_kib: int = USUAL_READ_AHEAD_KIB) -> None:
         run(["mount", "-t", "xfs", "-o", "loop,noatime", self._file, self.path])
+        (_device_of(self.path) / "queue/read_ahead_kb").write_text(str(read_ahead_kib))
 
-    def remount(self) -> None:
+    def remount(self, read_ahead_kib: int) -> None:
         """Empties the kernel's caches of this file system."""
         wait_for(f"the unmounting of {self.path}", lambda: run(["umount", self.path], check=False).returncode == 0)
-        self.mount()
+        self.mount(read_ahead_kib)
 
     def requests(self) -> tuple[int, int]:
         return requests_of_disk(self.path)
