@@ -1,6 +1,7 @@
 """What the experiments of `tools/bench --scale` have in common."""
 
 import contextlib
+import re
 import signal
 import subprocess
 import tempfile
@@ -13,6 +14,7 @@ from typing import Any
 from costs.experiment import Experiment, Values, experiment
 from lib.shell import wait_for
 from rows import Row
+from scale.memory import Needs
 
 MeasureAt = Callable[[Any, int], Values]
 
@@ -37,20 +39,40 @@ class Cost:
                 Row(f"{self.name}, growth", "x", at_most=self.growth_at_most)]
 
 
-def larger_size(options: Namespace, usual: int, smoke: int) -> int:
-    return int(options.scale_size or (smoke if options.size == "smoke" else usual))
+@dataclass(frozen=True)
+class SizedExperiment(Experiment):
+    needs: Needs
+    size: Callable[[Namespace], int]
 
 
-def at_two_sizes(name: str, *costs: Cost, usual: int, smoke: int) -> Callable[[MeasureAt], Experiment]:
+def topic_of(row: Row) -> str:
+    """Returns the name of the row without the words that tell the sizes apart, which all experiments share."""
+    return re.sub(r"(, (small|large|growth)|: larger size)$", "", row.name)
+
+
+def at_one_size(name: str, *rows: Row, usual: int, smoke: int, needs: Needs) -> Callable[[MeasureAt], Experiment]:
+    """Decorator: makes an Experiment of a function that gets a sandbox and a size, and yields a value for each row."""
+
+    def size(options: Namespace) -> int:
+        return int(options.scale_size or (smoke if options.size == "smoke" else usual))
+
+    def define(measure_at: MeasureAt) -> Experiment:
+        plain = experiment(name, *rows)(lambda box, options: measure_at(box, size(options)))
+        return SizedExperiment(plain.name, plain.rows, plain.measure, needs, size)
+
+    return define
+
+
+def at_two_sizes(name: str, *costs: Cost, usual: int, smoke: int, needs: Needs) -> Callable[[MeasureAt], Experiment]:
     """Decorator: makes an Experiment of a function that gets a sandbox and a size, and yields one value for each cost.
 
     `usual` and `smoke` are the larger size. Both calls share the sandbox, so each must start nodes of its own.
     """
 
     def define(measure_at: MeasureAt) -> Experiment:
-        @experiment(name, Row("larger size", "items"), *(row for cost in costs for row in cost.rows()))
-        def measure(box: Any, options: Namespace) -> Values:
-            size = larger_size(options, usual, smoke)
+        @at_one_size(name, Row("larger size", "items"), *(row for cost in costs for row in cost.rows()),
+                     usual=usual, smoke=smoke, needs=needs)
+        def measure(box: Any, size: int) -> Values:
             small, large = list(measure_at(box, size // 10)), list(measure_at(box, size))
             yield size
             for first, second in zip(small, large, strict=True):

@@ -40,7 +40,8 @@ def _backlog(kind: str) -> Experiment:
 
     @at_two_sizes(f"heal backlog on {kind}", Cost("daemon's memory", "MiB", growth_at_most=1.5),
                   Cost("calls of a later sweep", "per entry", at_most=0.1),
-                  Cost("calls for the progress", "calls", at_most=50, growth_at_most=2), usual=100_000, smoke=200)
+                  Cost("calls for the progress", "calls", at_most=50, growth_at_most=2), usual=100_000, smoke=200,
+                  needs=volumes.needs_of(kind))
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, kind, files)
         for brick in volume.bricks[:-1]:
@@ -69,7 +70,7 @@ def _replaced_brick(kind: str) -> Experiment:
 
     @at_two_sizes(f"replaced brick on {kind}", Cost("files with data at half of the names", "of all", at_least=0.3),
                   Cost("requests", "per file", growth_at_most=1.2), Cost("daemon's memory", "MiB", growth_at_most=1.5),
-                  Cost("rate", "files/s"), usual=10_000, smoke=200)
+                  Cost("rate", "files/s"), usual=10_000, smoke=200, needs=volumes.needs_of(kind, data_kib=4))
     def measure(box: Any, files: int) -> Values:
         volume, _ = volumes.filled_volume(box, kind, files, b"x" * 4096, files_per_directory=files)
         volume.start()
@@ -91,7 +92,8 @@ def _replaced_brick(kind: str) -> Experiment:
 def _files_at_risk() -> Experiment:
     """The third brick is behind on all files, and the second on the last ten of the index."""
 
-    @at_two_sizes("files at risk", Cost("files healed before them", "of all", at_most=0.5), usual=50_000, smoke=200)
+    @at_two_sizes("files at risk", Cost("files healed before them", "of all", at_most=0.5), usual=50_000, smoke=200,
+                  needs=volumes.needs_of("replica3"))
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, "replica3", files)
         for brick in volume.bricks[:2]:

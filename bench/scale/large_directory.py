@@ -18,7 +18,8 @@ _THREADS = 8
               Cost("memory of the mount after the listing", "MiB"),
               Cost("S3 listing, for each key", "us", growth_at_most=2),
               Cost("S3 listing of one key after a PUT", "ms", growth_at_most=2),
-              Cost("memory of the gateway", "MiB"), Cost("memory of the brick", "MiB"), usual=1_000_000, smoke=2000)
+              Cost("memory of the gateway", "MiB"), Cost("memory of the brick", "MiB"), usual=1_000_000, smoke=2000,
+              needs=volumes.needs_of("single"))
 def large_directory(box: Any, entries: int) -> Values:
     """The brick is filled directly, and a mount creates the last files."""
     created = min(entries // 2, 5000)

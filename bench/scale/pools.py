@@ -16,6 +16,7 @@ from lib.quota import enable_with_user_limits, quota
 from lib.traffic import opened_connections, sent_bytes
 from lib.volume import Volume
 from scale.frame import Cost, at_two_sizes
+from scale.memory import Needs, processes
 
 _IDLE_S = 10
 # Takes ports all over the range from 32,768 to 49,151, as earlier connections do, until its input ends.
@@ -43,7 +44,8 @@ def _cpu_ms_of(node: Any, work: Callable[[int], object], rounds: int) -> float:
     return sorted(samples)[rounds // 2]
 
 
-@at_two_sizes("quota limits", Cost("CPU time of one more limit", "ms", growth_at_most=2), usual=1000, smoke=100)
+@at_two_sizes("quota limits", Cost("CPU time of one more limit", "ms", growth_at_most=2), usual=1000, smoke=100,
+              needs=Needs(largest=100_000, memory_kib=4))
 def limits(box: Any, count: int) -> Values:
     volume = Volume.create(box.node())
     enable_with_user_limits(volume, count)
@@ -51,7 +53,7 @@ def limits(box: Any, count: int) -> Values:
 
 
 @at_two_sizes("snapshots with many limits", Cost("CPU time of one more snapshot", "ms", growth_at_most=2),
-              usual=80, smoke=10)
+              usual=80, smoke=10, needs=Needs(largest=250, memory_kib=2048))
 def many_snapshots(box: Any, count: int) -> Values:
     volume = Volume.create(box.node())
     enable_with_user_limits(volume, 1000)
@@ -63,7 +65,8 @@ def many_snapshots(box: Any, count: int) -> Values:
 @at_two_sizes("nodes", Cost("connections that an idle pool with quota opens", "connections", at_most=0),
               Cost("traffic of an idle pool, for each node", "kB/s"),
               Cost("traffic that quota adds, for each brick", "kB/s", at_most=1),
-              Cost("connections of one health, for each node", "connections", at_most=5), usual=30, smoke=10)
+              Cost("connections of one health, for each node", "connections", at_most=5), usual=30, smoke=10,
+              needs=processes(3, largest=200))
 def many_nodes(box: Any, count: int) -> Values:
     nodes = make_pool(box, count)
     volume = PoolVolume.across(nodes)
@@ -86,7 +89,7 @@ def many_nodes(box: Any, count: int) -> Values:
 
 @at_two_sizes("volumes", Cost("CPU time of a change of one volume", "ms", growth_at_most=3),
               Cost("metrics of an idle brick", "kB"), Cost("compact metrics of an idle brick", "kB", at_most=2),
-              usual=100, smoke=10)
+              usual=100, smoke=10, needs=processes(1, largest=1000))
 def many_volumes(box: Any, count: int) -> Values:
     node, store = box.node(), box.new_store()
     first = Volume.create(node, store=store)
@@ -107,7 +110,8 @@ def many_volumes(box: Any, count: int) -> Values:
         yield (scrape_bytes(path) - before) / count / 1000
 
 
-@at_two_sizes("ports in use", Cost("calls of bind for one connection", "calls", at_most=2), usual=5000, smoke=100)
+@at_two_sizes("ports in use", Cost("calls of bind for one connection", "calls", at_most=2), usual=5000, smoke=100,
+              needs=Needs(largest=16_000, memory_kib=4))
 def ports(box: Any, count: int) -> Values:
     volume = Volume.create(box.node())
     client = box.node(glusterd=False)

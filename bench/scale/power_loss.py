@@ -2,16 +2,16 @@
 
 import statistics
 import time
-from argparse import Namespace
 from pathlib import Path
 from typing import Any
 
-from costs.experiment import Experiment, Values, experiment, seconds_of
+from costs.experiment import Experiment, Values, seconds_of
 from lib import prefill, recovery
 from lib.shell import wait_for
 from rows import Row
 from scale import volumes
-from scale.frame import Cost, at_two_sizes, file_system_calls, larger_size, peak_mib
+from scale.frame import Cost, at_one_size, at_two_sizes, file_system_calls, peak_mib
+from scale.memory import files_on
 
 # A change is old once two checkpoints and the margin of a minute have passed.
 _AGING_S = 170
@@ -54,7 +54,7 @@ def _recover(volume: Any) -> float:
 def _power_loss(kind: str) -> Experiment:
     @at_two_sizes(f"power loss on {kind}", Cost("file system calls", "calls", growth_at_most=2),
                   Cost("requests", "requests", growth_at_most=2), Cost("daemon's memory", "MiB", growth_at_most=1.5),
-                  usual=30_000, smoke=200)
+                  usual=30_000, smoke=200, needs=volumes.needs_of(kind))
     def measure(box: Any, files: int) -> Values:
         volume, _ = volumes.filled_volume(box, kind, files)
         _lose_twenty_changes(volume)
@@ -68,12 +68,11 @@ def _power_loss(kind: str) -> Experiment:
     return measure
 
 
-@experiment("a million files", Row("files", "items"), Row("recovery from a power loss", "s", at_most=60),
-            Row("daemon's memory while it fills a replaced brick", "MiB", at_most=100),
-            Row("files that it fills", "files/s"))
-def million_files(box: Any, options: Namespace) -> Values:
+@at_one_size("a million files", Row("files", "items"), Row("recovery from a power loss", "s", at_most=60),
+             Row("daemon's memory while it fills a replaced brick", "MiB", at_most=100),
+             Row("files that it fills", "files/s"), usual=1_000_000, smoke=200, needs=volumes.needs_of("replica3"))
+def million_files(box: Any, files: int) -> Values:
     """The replaced brick is watched until it has a fiftieth of the files."""
-    files = larger_size(options, 1_000_000, smoke=200)
     volume = volumes.cloned_replicas(box, files)
     _lose_twenty_changes(volume)
     yield files
@@ -88,12 +87,12 @@ def million_files(box: Any, options: Namespace) -> Values:
     yield volumes.count_files(new_brick)[0] / seconds
 
 
-@experiment("first overwrite",
-            *(Row(f"{kind} {state} the index", "ms") for kind in ("replica3", "disperse")
-              for state in ("with", "without")))
-def first_overwrite(box: Any, options: Namespace) -> Values:
+@at_one_size("first overwrite",
+             *(Row(f"{kind} {state} the index", "ms") for kind in ("replica3", "disperse")
+               for state in ("with", "without")),
+             usual=300, smoke=20, needs=files_on(bricks=12, data_kib=8))  # two files for each item, on two volumes
+def first_overwrite(box: Any, files: int) -> Values:
     """The time to open a file that has not changed lately, replace 4 KiB of it, and close it."""
-    files = larger_size(options, 300, smoke=20)
     for kind in ("replica3", "disperse"):
         volume, _ = volumes.filled_volume(box, kind, 2 * files, bytes(8192))
         volume.start()

@@ -12,6 +12,7 @@ from lib.pool import PoolVolume, make_pool
 from lib.rebalance import wait_until_done
 from lib.shell import wait_for
 from scale.frame import Cost, at_two_sizes
+from scale.memory import Needs, processes
 
 _DIRECTORIES = 60
 
@@ -27,7 +28,7 @@ def _requests(volume: Any) -> Counter[str]:
 
 @at_two_sizes("rebalance on more nodes", Cost("requests for each directory and brick", "requests", growth_at_most=1.5),
               Cost("syncs for each directory and brick", "requests", at_most=0.5, growth_at_most=1.5),
-              Cost("time for each directory", "ms"), usual=30, smoke=20)
+              Cost("time for each directory", "ms"), usual=30, smoke=20, needs=processes(3, largest=200))
 def more_nodes(box: Any, count: int) -> Values:
     """The last node's brick is added to a volume whose directories have one file each."""
     nodes = make_pool(box, max(count, 2))
@@ -60,7 +61,8 @@ def _flushes(bricks: list[Path]) -> int:
 
 
 @at_two_sizes("rebalance of more directories",
-              Cost("disk flushes for each directory and brick", "flushes", at_most=0.5), usual=3000, smoke=100)
+              Cost("disk flushes for each directory and brick", "flushes", at_most=0.5), usual=3000, smoke=100,
+              needs=Needs(largest=100_000, memory_kib=8))
 def more_directories(box: Any, count: int) -> Values:
     """A third brick on XFS is added to a volume with empty directories, so no flush is due to a migration."""
     nodes = make_pool(box, 3)

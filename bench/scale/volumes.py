@@ -6,12 +6,18 @@ from pathlib import Path
 from typing import Any
 
 from lib import prefill
-from lib.disks import SHARDS, DiskVolume
+from lib.disks import FORMS, SHARDS, DiskVolume
 from lib.request_counts import fresh_statedump
 from lib.shell import is_alive, run, wait_for
+from scale.memory import Needs, files_on
 
 KINDS = ("replica3", "disperse", "sharded-replica3")
 _DISK_MIB = 32768
+
+
+def needs_of(kind: str, data_kib: int = 0) -> Needs:
+    """What filled_volume() needs for each file."""
+    return files_on(FORMS[kind.removeprefix("sharded-")][1], data_kib)
 
 
 def filled_volume(box: Any, kind: str, files: int, data: bytes = b"", files_per_directory: int = 1000,

@@ -82,7 +82,7 @@ def _walk(name: str, kind: str, walk: Callable[[Any], None], prepare: Callable[[
 
     @at_two_sizes(f"{name} on {kind}", Cost("changes of the inode cluster", "per file", at_most=0.2),
                   Cost("file system calls", "per file"), Cost("brick's memory", "MiB"), Cost("rate", "files/s"),
-                  usual=100_000, smoke=200)
+                  usual=100_000, smoke=200, needs=volumes.needs_of(kind, data_kib=4))
     def measure(box: Any, files: int) -> Values:
         volume, gfids = volumes.filled_volume(box, kind, files, b"old", **layout)
         inodes = {str(gfid): os.stat(prefill.handle_of(volume.brick, gfid)).st_ino for gfid in gfids}

@@ -5,6 +5,7 @@ import os
 import signal
 import struct
 import subprocess
+from pathlib import Path
 from xml.etree import ElementTree
 
 from lib.shell import is_alive, run, wait_for
@@ -39,11 +40,16 @@ _MKFS = {
 }
 
 
+def is_in_memory(directory: Path) -> bool:
+    return run(["stat", "--file-system", "--format=%T", directory]).stdout.strip() in ("tmpfs", "ramfs")
+
+
 class LoopDisk:
     """A file system on a loop device. Its sparse image lies in a tmpfs of its own.
 
     A global sync(2) by any process on the machine writes this disk back too, and hides a loss.
-    An image that is too large for memory lies in the scratch directory, and cannot fail write-back.
+    An image that is too large for memory lies in the scratch directory if that is on a disk, and then
+    cannot fail write-back.
     """
 
     def __init__(self, box, kind, size_mib=400):
@@ -52,7 +58,8 @@ class LoopDisk:
         self._pool = box.new_store(kind="dir")
         self._size_mib = size_mib
         self._commits = 0
-        if size_mib <= _IN_MEMORY_MIB_MAX:
+        # A tmpfs of its own ends with the namespace, so a run that is killed leaves nothing in memory.
+        if size_mib <= _IN_MEMORY_MIB_MAX or is_in_memory(self._pool):
             run(["mount", "-t", "tmpfs", "-o", f"size={size_mib + 16}m", "tmpfs", self._pool])
         self.image = self._pool / "image"
         with open(self.image, "wb") as image:

@@ -33,14 +33,20 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
-def run_again(name, folder, *more):
+def run_again(name, folder, *more, cgroup=None):
     """Runs this program once more, isolated, with `more` and `--inside SCRATCH` behind its arguments; SCRATCH is made in
-    `folder` and removed afterwards. Gives its status."""
+    `folder` and removed afterwards. Gives its status. `cgroup` is the directory of a cgroup to run it in."""
+
+    def prepare():
+        die_with_parent()
+        if cgroup:
+            (cgroup / "cgroup.procs").write_text(str(os.getpid()))
+
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     scratch = tempfile.mkdtemp(prefix=name, dir=folder)
     try:
         argv = [sys.executable, sys.argv[0], *sys.argv[1:], "--inside", scratch, *more]
-        return subprocess.run(command(argv), stdin=subprocess.DEVNULL, preexec_fn=die_with_parent).returncode
+        return subprocess.run(command(argv), stdin=subprocess.DEVNULL, preexec_fn=prepare).returncode
     finally:
         # Mounts and processes went with the namespaces; what is left are plain files.
         shutil.rmtree(scratch, ignore_errors=True)
