@@ -41,8 +41,8 @@ class IncomingCall {
   /// Answers that the call could not be served.
   void refuse(onc::AcceptStatus status);
   /// Exempts this call from the limit on calls in progress. A blocking lock needs this, or the
-  /// unlock that it waits for might never be read. Returns false if the server has too many calls in
-  /// that state, and then the call still counts.
+  /// unlock that it waits for might never be read. Returns false if the server has too many calls
+  /// in that state, and then the call still counts.
   bool do_not_count(CallState state);
   /// Tells the server's budget that the call now holds this much memory.
   void set_held_bytes(std::size_t bytes) { claim_.resize(bytes); }

@@ -544,8 +544,8 @@ INSTANTIATE_TEST_SUITE_P(OneSeed, CrowdedPairTest, testing::Values(1));
 
 TEST_P(CrowdedPairTest, RefusesOnlyTheLocksThatWouldWaitBeyondTheBudget) {
   with([&] {
-    const std::size_t room =
-        CallBudget::default_limits[std::to_underlying(CallState::blocked_lock)].calls;
+    const std::size_t room =  // one client gets the first half
+        CallBudget::default_limits[std::to_underlying(CallState::blocked_lock)].calls / 2;
     std::size_t waiting = 0;
     Semaphore released(0);
     fake->on<Inodelk>([&](Call&, Inodelk& op) -> Result<Inodelk::Reply> {
