@@ -7,6 +7,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/bitrot.h"
 #include "xlators/cluster/common/heal/heal_daemon.h"
+#include "xlators/cluster/common/heal/holes.h"
 
 namespace ashlar::cluster {
 namespace {
@@ -70,15 +71,9 @@ Result<Void> HealDaemon::confirm_whole_file(std::size_t child, const InodePtr& i
   }
   const FdPtr fd = Fd::anonymous(inode, O_RDONLY);
   for (std::uint64_t block = 0;; block += confirmed_blocks_at_once) {
-    const auto data = group_.wind_all(
-        having, call,
-        Seek{.fd = fd, .offset = block * bitrot::block_bytes, .what = SeekWhat::data});
-    for (const std::size_t other : failed(data) - failed_with(data, Errno::nxio))
-      return std::unexpected(data[other]->error());
-    if (succeeded(data).empty()) break;
-    block = bitrot::Blocks::infinity;
-    for (const std::size_t other : succeeded(data))
-      block = std::min(block, (*data[other])->offset / bitrot::block_bytes);
+    TRY(const auto data, find_data(group_, call, fd, having, block * bitrot::block_bytes));
+    if (!data) break;
+    block = *data / bitrot::block_bytes;
     TRY_VOID(confirm_window(inode, block, bitrot::Blocks::infinity, true));
   }
   reached("heal daemon: computed checksums are confirmed");

@@ -4,6 +4,7 @@
 #include "core/check.h"
 #include "core/runtime/reached.h"
 #include "protocol/cluster/lost_writes.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/disperse/coding/payloads.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 #include "xlators/cluster/disperse/heal/sparse_write.h"
@@ -19,6 +20,12 @@ struct Healer::DataPlan {
   std::vector<std::uint64_t> versions;  ///< The sinks' data versions when the heal began.
   std::vector<std::uint64_t> lengths;   ///< The sinks' fragment lengths; beyond them is a hole.
   std::string losses;                   ///< The failed write-backs from before the heal began.
+  bool is_sparse = false;               ///< A source has holes.
+
+  /// The sinks that can have outdated data from this offset of their fragments on.
+  ChildSet with_old_data(std::uint64_t offset) const {
+    return sinks.where([&](std::size_t sink) { return offset < lengths[sink]; });
+  }
 };
 
 /// The number of file bytes that are rebuilt under one lock.
@@ -33,6 +40,7 @@ Result<Healed> Healer::heal_data(Call& caller, const InodePtr& inode) {
   return with_healer_lock(caller, inode, [&]() -> Result<Healed> {
     const FdPtr fd = Fd::anonymous(inode, O_RDWR);
     DataPlan plan;
+    cluster::HoleSkipper holes(group_, fd, group_.in_fragment(window()));
     bool is_planned = false;
     for (std::uint64_t offset = 0;;) {
       if (this_fiber::stopping()) return group_.raise(Errno::canceled);
@@ -52,6 +60,11 @@ Result<Healed> Healer::heal_data(Call& caller, const InodePtr& inode) {
         const Result<Healed> outcome = finish_data(call, held, fd, plan);
         held.end();
         return outcome;
+      }
+      if (done && plan.is_sparse && group_.is_enough(held.members())) {
+        const std::uint64_t at = group_.in_fragment(offset);
+        const ChildSet in_use = held.members() | plan.with_old_data(at);
+        offset = holes.skip(call, in_use, at, group_.in_fragment(end)) * group_.needed();
       }
       const std::uint64_t stop = std::min(end, offset + window());
       if (done) done = rebuild_range(call, held, fd, plan, offset, stop);
@@ -80,6 +93,8 @@ Result<Void> Healer::plan_data(Call& call, HeldLock& held, const FdPtr& fd, Data
     if (with_data(held).contains(child) && plan.lengths[child] >= due) sources.add(child);
     if (plan.lengths[child] > due) too_long.add(child);
   }
+  for (const std::size_t child : sources)
+    plan.is_sparse |= cluster::allocated_bytes((*stats[child])->stat) < due;
   if (!group_.is_enough(sources))
     return group_.raise(
         Errno::io,
@@ -127,8 +142,7 @@ Result<Void> Healer::rebuild_range(Call& call, HeldLock& held, const FdPtr& fd, 
   const std::uint64_t offset = group_.in_fragment(begin);
   const std::vector<FragmentRun> runs = fragment_runs(group_, got.data);
   const bool is_hole = std::ranges::all_of(runs, &FragmentRun::is_zeros);
-  const ChildSet targets =
-      plan.sinks.where([&](std::size_t sink) { return !is_hole || offset < plan.lengths[sink]; });
+  const ChildSet targets = is_hole ? plan.with_old_data(offset) : plan.sinks;
   const std::vector<IoBuf> fragments =
       encode_payload(group_.codec(), Payload(got.data), targets, call.priority);
   const Answers<Write> answers =

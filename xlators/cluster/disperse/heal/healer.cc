@@ -5,6 +5,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/disperse/agreement.h"
 
 namespace ashlar::disperse {
@@ -75,8 +76,12 @@ Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode)
   const ChildSet good = found.alike - found.damaged;
   if (good.empty()) return std::unexpected(group_.relevant_error(found.answers));
   const bool has_sinks = found.type == S_IFREG && good != group_.all();
+  std::uint64_t bytes = 0;
+  for (const std::size_t child : found.having)
+    bytes = std::max(bytes, cluster::allocated_bytes((*found.answers[child])->stat));
+  bytes = std::min(bytes * group_.needed(), found.xattrs[good.front()].size);
   return HealEstimate{.margin = good.size() - std::min(good.size(), group_.needed()),
-                      .bytes = has_sinks ? found.xattrs[good.front()].size : 0};
+                      .bytes = has_sinks ? bytes : 0};
 }
 
 /// While a client holds the lock, a dirty count of one belongs to its current change. Attributes

@@ -4,6 +4,7 @@
 
 #include "core/runtime/reached.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/disperse/compare.h"
 #include "xlators/cluster/disperse/heal/healer.h"
 
@@ -119,12 +120,14 @@ Result<Void> Healer::scrub(Call& call, const InodePtr& inode) {
   ChildSet checked = group_.all();
   const Sessions sessions = group_.sessions();
   Result<Void> outcome = Void{};
+  cluster::HoleSkipper holes(group_, Fd::anonymous(inode, O_RDWR), compare_bytes_max);
   for (std::uint64_t offset = 0;; offset += compare_bytes_max) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
     HeldLock held(group_, inode, {}, call);
     TRY_VOID(held.begin(false));
     checked &= group_.same_session(held.members(), sessions);
     const std::uint64_t length = group_.fragment_bytes(held.size());
+    if (group_.is_enough(held.members())) offset = holes.skip(call, held.members(), offset, length);
     const bool is_last = offset + compare_bytes_max >= length;
     Result<Void> done = Void{};
     if (offset < length)

@@ -6,6 +6,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/heal.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/heal/latest_times.h"
@@ -367,17 +368,22 @@ Result<Void> Healer::extend_peers(Call& call, const FdPtr& fd, DataPlan& plan) {
 }
 
 /// Copies several blocks concurrently, each under its own range lock, so that clients can continue.
+/// Holes are skipped only if the other good replicas have them too, because a hole of the source can
+/// be damage that only they reveal.
 /// cost  3 round trips for each equal block, 3 more for one that differs. Suspends.
 /// errors  the source's · again: the source is now blamed
 Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
   const std::uint64_t block = plan.is_sparse ? unit : unit * group_.options().data_heal_window;
   Semaphore slots(blocks_at_once);
   Nursery blocks;
+  cluster::HoleSkipper holes(group_, fd, block);
   Result<Void> outcome = Void{};
   for (std::uint64_t offset = 0; offset < plan.size; offset += block) {
     if (slots.acquire() == Wake::canceled) outcome = group_.raise(Errno::canceled);
     if (!outcome || (plan.healed - group_.arbiters()).empty()) break;
     if (!plan.stays_locked) between_steps(*fd->inode(), offset == 0 ? 0 : block);
+    const ChildSet in_use = (plan.sources | plan.spares | plan.healed) - group_.arbiters();
+    if (plan.is_sparse) offset = holes.skip(call, in_use, offset, plan.size);
     blocks.spawn([&, offset] {
       const auto size = static_cast<std::uint32_t>(std::min(block, plan.size - offset));
       const Result<Void> copied = copy_block(call, fd, plan, {.offset = offset, .size = size});

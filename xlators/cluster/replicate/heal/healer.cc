@@ -8,6 +8,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/names/reserved_names.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
 #include "xlators/cluster/replicate/unverified.h"
 
@@ -110,8 +111,11 @@ Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode)
   if (good.empty()) return HealEstimate{};
   const ReplicaState& source = *seen[good.front()];
   const bool has_sinks = good != group_.all() - group_.arbiters();
-  return HealEstimate{.margin = good.size() - 1,
-                      .bytes = has_sinks && source.stat.is_regular() ? source.stat.size : 0};
+  std::uint64_t bytes = 0;
+  for (const std::size_t child : source.stat.is_regular() ? answered(seen) : ChildSet())
+    bytes =
+        std::max(bytes, std::min(cluster::allocated_bytes(seen[child]->stat), source.stat.size));
+  return HealEstimate{.margin = good.size() - 1, .bytes = has_sinks ? bytes : 0};
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {

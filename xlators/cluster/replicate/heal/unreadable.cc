@@ -8,6 +8,7 @@
 #include "core/runtime/reached.h"
 #include "protocol/block_checksums.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 
 namespace ashlar::replicate {
@@ -25,7 +26,7 @@ struct Healer::Repair {
   bool is_located = false;    ///< The caller names exactly the bad blocks.
 };
 
-/// If the file has the fault mark, checks every block of every good replica. The caller holds the
+/// If the file has the fault mark, checks the data of every good replica. The caller holds the
 /// healers' lock.
 /// cost  1 round trip without the mark; else 1 more for each MiB, and as repair_block. Suspends.
 /// errors  io: some part cannot be read on any good replica, and the mark stays · a child's
@@ -37,8 +38,10 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   if (!found.is_complete() || good.empty()) return Healed::incomplete;
   Repair repair{.present = present, .unwritable = {}, .lost = {}};
   const std::uint64_t size = found.seen[good.front()]->stat.size;
+  cluster::HoleSkipper holes(group_, fd, scanned_bytes);
   for (std::uint64_t offset = 0; offset < size; offset += scanned_bytes) {
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    offset = holes.skip(call, good, offset, size);
     const Part block{.offset = offset,
                      .size = static_cast<std::uint32_t>(std::min(scanned_bytes, size - offset))};
     if (const ChildSet bad = suspects(call, fd, good, block); !bad.empty())

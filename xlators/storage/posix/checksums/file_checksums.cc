@@ -423,6 +423,13 @@ void FileChecksums::extend(const Node& node, const Sums& sums, const Sums& hints
   discard_after(node, outcome);
 }
 
+void FileChecksums::extend_over_hole(const Node& node, std::uint64_t end) {
+  const std::lock_guard lock(mutex_);
+  if (covered_blocks() < blocks_in_xattr || covered_blocks() >= end) return;
+  record_.renewed_up_to = end + 1;
+  discard_after(node, store(node));
+}
+
 /// The removal is durable before the file is changed without a stamp.
 Errno FileChecksums::discard(const Node& node) {
   record_ = {};

@@ -85,6 +85,9 @@ class FileChecksums {
   /// hints  what get() returns for these blocks
   void extend(const Node& node, const Sums& sums, const Sums& hints,
               std::optional<std::uint64_t> length);
+  /// Extends the covered prefix to `end`, over blocks of zeros whose hints, if any, say so too. The
+  /// prefix must include the checksums in the xattr, and the file must go on after `end`.
+  void extend_over_hole(const Node& node, std::uint64_t end);
   /// Call this after begin_change, and before the bytes from `offset` on change.
   /// cost  1 syscall for the first overwrite within the file's first blocks
   void prepare_overwrite(const Node& node, std::uint64_t offset);

@@ -28,6 +28,7 @@ struct DiskSums {
   std::vector<std::uint64_t> unreadable;
   bool is_end_of_file = false;
   std::uint64_t file_bytes = 0;
+  std::uint64_t hole_end = 0;  ///< Of a hole that these blocks begin; before the file's last block.
 };
 
 /// Covers one step from the block `first` on. A hole is not read.
@@ -45,6 +46,7 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
   disk.file_bytes = static_cast<std::uint64_t>(st.st_size);
   disk.sums.resize(std::min({left, std::max(hole, step_blocks), step_hole_blocks}));
   disk.is_end_of_file = disk.sums.size() == left;
+  if (hole > 0) disk.hole_end = first + std::min(hole, left - 1);
   if (disk.sums.size() <= hole) return disk;
   const IoBuf buffer = IoBuf::allocate(disk.sums.size() * block_bytes);
   const ssize_t got = read_fully(file.fd(), buffer.data(), buffer.size(), offset);
@@ -58,6 +60,17 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
     disk.sums[i] = sum.value_or(FileChecksums::missing_sum);
   }
   return disk;
+}
+
+/// Returns the block at which a pass goes on, after a step has ended at `next`. It leaves out the rest
+/// of a hole, up to the first block in which the checksums or the damage list expect data.
+Result<std::uint64_t> skip_hole(FileChecksums& file, const Node& node, std::uint64_t next,
+                                const DiskSums& disk) {
+  if (disk.hole_end <= next) return next;
+  TRY(const std::vector<Blocks> expected, file.find_data(node, {next, disk.hole_end}, 1));
+  const std::uint64_t end = expected.empty() ? disk.hole_end : expected.front().first;
+  const std::vector<std::uint64_t> bad = file.known_bad({next, end});
+  return bad.empty() ? end : bad.front();
 }
 
 /// Returns the checksum that a block gets, of which the disk has `found`. A block that differs from
@@ -90,6 +103,8 @@ Result<DiskSums> renew_step(Checksums& checksums, FileChecksums& file, const Nod
               disk.is_end_of_file ? std::optional(disk.file_bytes) : std::nullopt);
   for (const std::uint64_t block : disk.unreadable)
     file.report_bad({block, block + 1}, BlockFault::unreadable);
+  TRY(const std::uint64_t next, skip_hole(file, node, blocks.end, disk));
+  file.extend_over_hole(node, next);
   if (file.covered(node).value_or(0) == 0) return fail(Errno::io, {}, "cannot store its checksums");
   return disk;
 }
@@ -214,7 +229,9 @@ Result<bool> ScrubPass::scrub_part(const Gfid& gfid, ScrubProgress& progress,
   } else if (verifies_) {
     TRY(const DiskSums disk, verify_step(checksums_, *file, node, progress.block));
     blocks_read += disk.sums.size();
-    progress.block += disk.sums.size();
+    const std::uint64_t end = progress.block + disk.sums.size();
+    TRY(progress.block, skip_hole(*file, node, end, disk));
+    if (progress.block > end) file->report_good(node, {end, progress.block}, false);
     is_done = disk.is_end_of_file;
   }
   if (!is_done) return false;

@@ -562,6 +562,41 @@ TEST_F(ChecksumsTest, ChecksumFilesAreSparseAndGoWithTheirFiles) {
   EXPECT_EQ(checksum_files(), 0u);
 }
 
+TEST_F(ChecksumsTest, TheScrubberSkipsHolesButNoLostExtent) {
+  constexpr std::uint64_t size = std::uint64_t{8} << 40, lost = size / 2;
+  const auto read_calls = [] {
+    std::ifstream counters("/proc/self/io");
+    std::string name;
+    std::uint64_t count = 0;
+    while (counters >> name >> count && name != "syscr:") continue;
+    return count;
+  };
+  const auto lose = [&](std::uint64_t offset) {
+    const Descriptor file(::open(path("f").c_str(), O_RDWR));
+    ASSERT_EQ(::fallocate(file.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                          static_cast<off_t>(offset), block),
+              0);
+  };
+  const std::uint64_t calls_before = read_calls();
+  options["ashlar.has-peers"] = "on";
+  serve_and_lose_power([&] {
+    await("renewing", 0);
+    const FdPtr fd = make("f", "x");
+    for (const std::uint64_t offset : {lost / 2, lost, size - block}) write(fd, "y", offset);
+  });
+  lose(lost / 2);
+  serve([&] {
+    await("renewing", 0);
+    EXPECT_EQ(status("unconfirmed_files"), 1);
+    lose(lost);
+    scrub();
+    EXPECT_EQ(status("found_blocks"), 1);
+    EXPECT_EQ(read_error(open("f"), lost), Errno::io);
+    EXPECT_EQ(read(open("f"), size - block, 1), "y");
+  });
+  EXPECT_LT(read_calls() - calls_before, 30'000u) << "each step of 64 MiB reads its checksums";
+}
+
 TEST_F(ChecksumsTest, AFileThatHasLostItsChecksumFileStaysReadable) {
   serve([&] { make("f", noise(20 * block)); });
   std::filesystem::remove_all(path(".glusterfs/checksums"));
