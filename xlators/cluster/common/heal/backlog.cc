@@ -48,6 +48,22 @@ void Backlog::remove(const HealEstimate& estimate) {
   at_risk_ -= estimate.margin == 0;
 }
 
+void Backlog::forget(const HealEstimate& estimate) {
+  --listed_;
+  --added_;
+  added_bytes_ -= estimate.bytes;
+  at_risk_ -= estimate.margin == 0;
+}
+
+void Backlog::restart(const std::vector<HealEstimate>& pending) {
+  if (pending.empty()) *this = Backlog();
+  listed_ = removed_ + pending.size();
+  added_ = removed_;
+  added_bytes_ = removed_bytes_;
+  at_risk_ = 0;
+  for (const HealEstimate& estimate : pending) count(estimate);
+}
+
 HealProgress Backlog::progress(std::uint64_t indexed, std::uint64_t copied, bool is_healing,
                                Nanos now) const {
   const std::uint64_t pending = listed_ - removed_;
@@ -57,7 +73,9 @@ HealProgress Backlog::progress(std::uint64_t indexed, std::uint64_t copied, bool
   // Other daemons have healed the rest of the pending files.
   const double part =
       files >= pending ? 1 : static_cast<double>(files) / static_cast<double>(pending);
-  const double bytes = part * static_cast<double>(added_bytes_ - removed_bytes_ - copied);
+  // Not every running heal is counted here.
+  const std::uint64_t counted_bytes = added_bytes_ - removed_bytes_;
+  const double bytes = part * static_cast<double>(counted_bytes - std::min(copied, counted_bytes));
   HealProgress progress{.files = files,
                         .bytes = rounded(bytes),
                         .at_risk = std::min<std::uint64_t>(at_risk_, files),

@@ -17,7 +17,9 @@ namespace ashlar::cluster {
 /// What an object's heal involves, judged without locks. It affects only the order and the pace.
 struct HealEstimate {
   std::size_t margin = 0;  ///< How many more bricks can fail without the loss of the object's data.
-  std::uint64_t bytes = 0;  ///< The data that heal must examine.
+  std::uint64_t bytes = 0;  ///< The data that heal must examine for bricks that are behind.
+  /// The data that heal may have to read, also to compare bricks or to find bad blocks.
+  std::uint64_t work_bytes = 0;
 };
 
 class Backlog {
@@ -39,6 +41,11 @@ class Backlog {
   std::size_t take(Nanos now);
   /// A file that was taken needs no more heal.
   void remove(const HealEstimate& estimate);
+  /// Stops counting a file that still needs heal, because it is counted again.
+  void forget(const HealEstimate& estimate);
+  /// Begins a sweep, in which only the `pending` files stay counted. If there are any, the rate
+  /// includes the earlier sweeps.
+  void restart(const std::vector<HealEstimate>& pending);
 
   /// indexed  the size of the brick's index, which also reflects the heals of other nodes' daemons
   /// copied   the bytes that the running heals have dealt with

@@ -57,17 +57,18 @@ void HealDaemon::wake_fully() {
 
 bool HealDaemon::may_run(std::size_t child) const {
   const HealWork::Policy policy = work_.heal_policy();
-  return policy.is_enabled && group_.up().contains(child) &&
+  return policy.is_enabled && !nursery_.is_closing() && group_.up().contains(child) &&
          group_.up().size() >= policy.children_min;
 }
 
 void HealDaemon::sweep_when_woken(std::size_t child) {
-  std::uint64_t seen_wakes = 0;
+  std::uint64_t seen_wakes = 0, seen_own_wakes = 0;
   while (!this_fiber::stopping()) {
     const Nanos due = group_.lane().now() + std::chrono::seconds(work_.heal_policy().timeout_s);
-    const Wake wake = woken_.wait_until([&] { return wakes_ != seen_wakes; }, due);
-    if (wake == Wake::canceled) return;
-    seen_wakes = wakes_;
+    const auto is_woken = [&] { return wakes_ != seen_wakes || own_wakes_ != seen_own_wakes; };
+    if (woken_.wait_until(is_woken, due) == Wake::canceled) return;
+    const bool is_asked = std::exchange(seen_wakes, wakes_) != wakes_;
+    seen_own_wakes = own_wakes_;
     if (!group_.up().contains(child) || !is_local(child)) continue;
     has_local_child_ = true;
     for (std::size_t healed = 1; healed > 0 && may_run(child) && !this_fiber::stopping();) {
@@ -80,7 +81,7 @@ void HealDaemon::sweep_when_woken(std::size_t child) {
       if (swept && healed == 0) healed = clean_up();
       if (this_fiber::sleep_for(pause_between_sweeps) == Wake::canceled) return;
     }
-    if (wake != Wake::signaled) continue;
+    if (!is_asked) continue;
     is_trash_due_[child] = true;
     woken_.notify_all();
   }
@@ -205,8 +206,9 @@ Result<DictReply> HealDaemon::report_progress() {
         std::max(indexed, (*counts[child])->dict.get_int(keys::xattrop_index_count).value_or(0));
   std::uint64_t copied = 0;
   for (const auto& [gfid, heal] : running_) copied += heal.copied_bytes;
-  HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied,
-                                            sweeping_.is_locked(), group_.lane().now());
+  const bool is_healing = sweeping_.is_locked() || !large_files_.empty();
+  HealProgress progress = backlog_.progress(static_cast<std::uint64_t>(indexed), copied, is_healing,
+                                            group_.lane().now());
   // No sweep can examine the files now, and none of them would survive the loss of another brick.
   if (group_.up().size() < work_.heal_policy().children_min) progress.at_risk = progress.files;
   DictReply reply;
@@ -239,7 +241,26 @@ void HealDaemon::between_steps(const Inode& inode, std::uint64_t bytes) {
   const bool pauses = (heal.up - group_.up()).empty() && heal.estimate.margin > 0;
   // The entry can be erased during the step, if this is a second heal of the object.
   if (const std::function<void()> step = heal.on_step) step();
-  if (pauses && !nursery_.is_closing()) pacer_.pause();
+  if (pauses) yield_to_clients();
+}
+
+/// The pause has a fiber of its own, which is canceled when the translator stops. Suspends.
+void HealDaemon::yield_to_clients() {
+  if (nursery_.is_closing() || pacer_.share() == qos::full_share) return;
+  Semaphore ended(0);
+  nursery_.spawn([&] {
+    pacer_.pause();
+    ended.release();
+  });
+  const Shield shield;
+  ended.acquire();
+}
+
+/// Each brick finds the counters zero after an xattrop of zeros, and drops its index entry. After a
+/// failure, the next sweep finds the entry again. Suspends.
+void HealDaemon::clear_index_entries(const InodePtr& inode, bool is_deleted) {
+  Call call = deleted_files::reaching(daemon_call(), is_deleted);
+  (void)group_.wind_all(group_.up(), call, work_.zeros(inode));
 }
 
 // --- Crawls -------------------------------------------------------------------------------------
@@ -253,12 +274,16 @@ void HealDaemon::finish(std::size_t child, HealCrawl& crawl) {
   crawl.is_running = false;
   crawl.end_s = group_.lane().wall_time().sec;
   ++counts_.crawls;
-  counts_.healed += crawl.healed;
-  counts_.failed += crawl.failed;
-  counts_.split_brain += crawl.split_brain;
+  add_to_counts(crawl);
   std::list<HealCrawl>& crawls = crawls_[child];
   if (crawls.size() > crawls_kept)
     crawls.erase(std::ranges::find(crawls, false, &HealCrawl::is_running));
+}
+
+void HealDaemon::add_to_counts(const HealCrawl& crawl) {
+  counts_.healed += crawl.healed;
+  counts_.failed += crawl.failed;
+  counts_.split_brain += crawl.split_brain;
 }
 
 Result<std::size_t> HealDaemon::sweep(std::size_t child) {
@@ -311,6 +336,19 @@ void HealDaemon::record_outcome(const Gfid& gfid, const Result<Healed>& outcome,
   }
 }
 
+/// The crawl that found the object may have ended, so the child's latest one counts it.
+void HealDaemon::record_late_outcome(std::size_t child, const Gfid& gfid,
+                                     const Result<Healed>& outcome) {
+  HealCrawl one;
+  record_outcome(gfid, outcome, one);
+  std::list<HealCrawl>& crawls = crawls_[child];
+  if (crawls.empty() || !crawls.back().is_running) add_to_counts(one);
+  if (crawls.empty()) return;
+  crawls.back().healed += one.healed;
+  crawls.back().failed += one.failed;
+  crawls.back().split_brain += one.split_brain;
+}
+
 // --- Full crawl ----------------------------------------------------------------------------------
 
 Result<std::size_t> HealDaemon::crawl_everything(std::size_t child) {
@@ -355,18 +393,30 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealC
     }
     for_each_parallel(child, *names, [&](const std::string& entry) {
       if (is_private(*directory, entry)) return;
-      pacer_.pause();
+      yield_to_clients();
       Call own = daemon_call();
       record_outcome(directory->gfid(), work_.take_in_entry(own, directory, entry), crawl);
       const auto found = group_.wind(child, own, Lookup{.loc = Loc::of(directory, entry)});
       if (!found) return skip(*directory, found.error());
       const InodePtr inode = group_.inodes().intern(found->stat);
-      record_outcome(inode->gfid(), heal_paced(inode, {.estimate = {.margin = 1}}), crawl);
+      heal_in_tree(child, inode, crawl);
       if (inode->is_dir()) directories.push_back(inode);
     });
     if (this_fiber::stopping()) return group_.raise(Errno::canceled);
   }
   return Void{};
+}
+
+/// No index may list the object, so it is handed over only if the queue has room. Suspends.
+void HealDaemon::heal_in_tree(std::size_t child, const InodePtr& inode, HealCrawl& crawl) {
+  if (inode->type() == S_IFREG) {
+    // After an error, the heal reports it.
+    const HealEstimate estimate = work_.estimate(daemon_call(), inode).value_or(HealEstimate{});
+    if (large_files_.has_room_for(estimate) &&
+        hand_over({.gfid = inode->gfid(), .estimate = estimate, .child = child}))
+      return;
+  }
+  record_outcome(inode->gfid(), heal_paced(inode, {.estimate = {.margin = 1}}), crawl);
 }
 
 }  // namespace ashlar::cluster

@@ -12,6 +12,7 @@
 #include "protocol/qos/pacer.h"
 #include "xlators/cluster/common/child_group.h"
 #include "xlators/cluster/common/heal/backlog.h"
+#include "xlators/cluster/common/heal/large_files.h"
 #include "xlators/cluster/common/heal/waiting_objects.h"
 
 namespace ashlar::cluster {
@@ -84,6 +85,11 @@ class HealWork {
   /// Called after a sweep that healed nothing. Returns the number of objects removed.
   virtual Result<std::size_t> clean_up(Call&) { return std::size_t{0}; }
 
+  /// A heal asks this between its steps, and ends if it is true. Heals must not be canceled within
+  /// a step: a write that is abandoned could reach its brick after the unlock.
+  bool is_stopping() const { return this_fiber::stopping() || (owner && owner->is_closing()); }
+
+  const Nursery* owner = nullptr;  ///< That of the translator. HealDaemon sets it, in clients too.
   /// A heal calls this between its steps, while it holds no lock that clients need, with the number
   /// of bytes that it has dealt with since the last call. The daemon sets it. May suspend.
   std::function<void(const Inode&, std::uint64_t bytes)> between_steps = [](const Inode&,
@@ -106,7 +112,9 @@ Result<Void> evaluate_confirmations(const Answers<Ipc>& answers);
 class HealDaemon {
  public:
   HealDaemon(ChildGroup& group, HealWork& work, Nursery& nursery)
-      : group_(group), work_(work), nursery_(nursery) {}
+      : group_(group), work_(work), nursery_(nursery) {
+    work.owner = &nursery;
+  }
 
   struct Counts {
     std::uint64_t crawls = 0, healed = 0, failed = 0, split_brain = 0;
@@ -120,7 +128,8 @@ class HealDaemon {
   void follow_policy(const HealWork::Policy& before);
   /// Starts a full crawl.
   void wake_fully();
-  /// Heals the objects in the child's index, once. Returns the number of objects healed. Suspends.
+  /// Heals the objects in the child's index, once. Returns the number of objects healed. It does
+  /// not wait for LargeFiles. Suspends.
   /// errors  the child's
   Result<std::size_t> sweep(std::size_t child);
   /// Walks the whole tree through the child, healing names and objects. Suspends.
@@ -149,6 +158,8 @@ class HealDaemon {
 
   Result<Healed> heal_paced(const InodePtr& inode, RunningHeal heal);
   void between_steps(const Inode& inode, std::uint64_t bytes);
+  void yield_to_clients();
+  void clear_index_entries(const InodePtr& inode, bool is_deleted);
   Result<DictReply> report_progress();
   void sweep_when_woken(std::size_t child);
   void verify_when_woken();
@@ -161,9 +172,12 @@ class HealDaemon {
   void finish(std::size_t child, HealCrawl& crawl);
   Result<Void> heal_index(std::size_t child, HealCrawl& crawl);
   Result<Void> heal_tree(std::size_t child, const InodePtr& top, HealCrawl& crawl);
+  void heal_in_tree(std::size_t child, const InodePtr& inode, HealCrawl& crawl);
   bool is_local(std::size_t child);
   std::size_t clean_up();
   void record_outcome(const Gfid& gfid, const Result<Healed>& outcome, HealCrawl& crawl);
+  void record_late_outcome(std::size_t child, const Gfid& gfid, const Result<Healed>& outcome);
+  void add_to_counts(const HealCrawl& crawl);
   bool may_run(std::size_t child) const;
   static Call daemon_call();
   /// Calls `work` for each item on a fiber of its own, with the concurrency that the policy allows.
@@ -198,6 +212,11 @@ class HealDaemon {
                               bool is_whole_file);
   Result<Void> confirm_whole_file(std::size_t child, const InodePtr& inode);
 
+  // large_files.cc
+  bool hand_over(const LargeFile& file);
+  void begin_large_heals();
+  void heal_large_file(const LargeFile& file);
+
   // lost_names.cc
   void compare_names_when_scrubbed(std::size_t child);
   Result<Void> compare_tree(std::size_t child);
@@ -212,11 +231,14 @@ class HealDaemon {
   bool is_cleaning_ = false;
   Mutex sweeping_, walking_;
   std::uint64_t wakes_ = 0, full_wakes_ = 0;
+  std::uint64_t own_wakes_ = 0;  ///< The sweeps that the heals of large files have asked for.
   std::array<bool, children_max> is_trash_due_{};
-  Condition woken_;
+  Condition woken_, slot_freed_;
   Counts counts_;
   qos::Pacer pacer_ = qos::Pacer::below(group_.xlator());
   Backlog backlog_;  ///< Of the running sweep, or what the last one has left.
+  LargeFiles large_files_;
+  bool has_healed_large_file_ = false;  ///< Since the queue was last empty.
   std::map<Gfid, RunningHeal> running_;
   std::array<WaitingObjects, children_max> waiting_;
   int fruitless_restarts_ = 0;  ///< Sweeps in a row that gave way to a new one before any heal.

@@ -1,6 +1,7 @@
 // Heals the objects that a brick's indices list, one window after another. In each window the
 // directories come first, together with everything that their heal creates. Then come the files,
 // beginning with those that are closest to being lost. Deleted files that are open come last.
+// Large files are handed to the daemon's queue, and nothing here waits for them.
 #include <algorithm>
 #include <mutex>
 
@@ -35,7 +36,7 @@ class HealDaemon::Sweep {
         reader_(group_, daemon_call(), child, !waiting_.is_skipping()) {}
 
   Result<Void> run() {
-    daemon_.backlog_ = Backlog();
+    daemon_.backlog_.restart(daemon_.large_files_.estimates());
     if (daemon_.work_.heal_policy().begins_at_root) {
       Listed root{{.gfid = Gfid::root(), .type = S_IFDIR}};
       heal_directory(root);
@@ -62,7 +63,7 @@ class HealDaemon::Sweep {
  private:
   struct Listed : IndexEntry {
     HealEstimate estimate = {};
-    std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error.
+    std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error, or if skipped.
   };
   using Some = std::vector<Listed*>;
 
@@ -202,10 +203,30 @@ class HealDaemon::Sweep {
     backlog.clear_queue();
   }
 
+  /// The backlog counts the file already. Suspends.
   void heal_file(Listed& file) {
-    heal_listed(file, {});
+    if (hand_over(file)) return daemon_.backlog_.forget(file.estimate);
+    daemon_.slot_freed_.wait_until([&] { return has_free_slot(); });
+    ++used_slots_;
+    file.outcome.reset();
+    if (is_current()) heal_listed(file, {});
+    --used_slots_;
+    daemon_.slot_freed_.notify_all();
     if (file.outcome == Healed::healed || file.outcome == Healed::clean)
       daemon_.backlog_.remove(file.estimate);
+  }
+
+  /// Large files count against the policy's limit, but never take the sweep's last slot.
+  bool has_free_slot() const {
+    return used_slots_ == 0 ||
+           used_slots_ + daemon_.large_files_.running() < daemon_.work_.heal_policy().threads;
+  }
+
+  bool hand_over(Listed& file, bool is_deleted = false) {
+    const bool is_handed_over = daemon_.hand_over(
+        {.gfid = file.gfid, .estimate = file.estimate, .child = child_, .is_deleted = is_deleted});
+    if (is_handed_over) file.outcome.reset();
+    return is_handed_over;
   }
 
   /// Files without a margin must not wait for the windows before theirs, or for a long descent. A
@@ -227,7 +248,7 @@ class HealDaemon::Sweep {
     if (entry.type != S_IFREG || !is_current()) return;
     Listed file{entry};
     examine(file);
-    if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid)) return;
+    if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid) || hand_over(file)) return;
     if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
       daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
   }
@@ -282,11 +303,14 @@ class HealDaemon::Sweep {
         IndexReader(group_, daemon_call(), holder, false)
             .find_and_drop({.gfid = gfid, .lists = {true, true}});
     if (!made) return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
+    // After an error, the heal reports it.
+    Listed listed{{.gfid = gfid}, daemon_.work_.estimate(call, inode).value_or(HealEstimate{})};
+    if (hand_over(listed, true)) return;
     const Result<Healed> outcome = daemon_.heal_paced(inode, {.is_deleted = true});
     // Programs close such files at any time.
     if (!outcome && is_gone(outcome.error())) return;
     if (outcome == Healed::clean && std::ranges::count(of_deleted_files_, gfid, &IndexEntry::gfid))
-      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));  // as in heal_listed()
+      daemon_.clear_index_entries(inode, true);
     daemon_.record_outcome(gfid, outcome, crawl_);
   }
 
@@ -304,9 +328,8 @@ class HealDaemon::Sweep {
     heal.estimate = listed.estimate;
     const Result<Healed> outcome = daemon_.heal_paced(inode, std::move(heal));
     listed.outcome = outcome ? std::optional(*outcome) : std::nullopt;
-    // Each brick finds the counters zero after an xattrop of zeros, and drops its index entry.
-    if (Call call = daemon_call(); outcome == Healed::clean && reader_.still_lists(listed))
-      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));
+    if (outcome == Healed::clean && reader_.still_lists(listed))
+      daemon_.clear_index_entries(inode, false);
     if (outcome != Healed::incomplete) daemon_.record_outcome(listed.gfid, outcome, crawl_);
   }
 
@@ -325,13 +348,13 @@ class HealDaemon::Sweep {
   std::vector<Listed> created_directories_;
   std::vector<IndexEntry> of_deleted_files_;
   Mutex healing_created_;
-  std::size_t created_with_margin_ = 0;
+  std::size_t created_with_margin_ = 0, used_slots_ = 0;
   bool has_met_files_ = false, has_searched_ = false;
   Nursery search_;
 };
 
 Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
-  waiting_[child].begin({group_.generation(), wakes_});
+  waiting_[child].begin({group_.generation(), wakes_ + own_wakes_});
   TRY_VOID(Sweep(*this, child, crawl).run());
   if (this_fiber::stopping()) return group_.raise(Errno::canceled);
   return Void{};

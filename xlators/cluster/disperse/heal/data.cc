@@ -43,7 +43,7 @@ Result<Healed> Healer::heal_data(Call& caller, const InodePtr& inode) {
     cluster::HoleSkipper holes(group_, fd, group_.in_fragment(window()));
     bool is_planned = false;
     for (std::uint64_t offset = 0;;) {
-      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      if (is_stopping()) return group_.raise(Errno::canceled);
       Call call = own_call(caller);  // a source may reconnect between two windows
       HeldLock held(group_, inode, {}, call);
       TRY_VOID(held.begin(false));

@@ -70,7 +70,7 @@ Result<Healed> Healer::for_each(const DifferingNames& names,
   const auto work_on = [&](const std::vector<std::string>& some,
                            std::size_t at_a_time) -> Result<Void> {
     for (std::size_t done = 0; done < some.size(); done += at_a_time) {
-      if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+      if (is_stopping()) return group_.raise(Errno::canceled);
       const std::size_t count = std::min(at_a_time, some.size() - done);
       for (const Result<Healed>& one : parallel(std::span(some).subspan(done, count), work)) {
         TRY(const Healed healed, one);

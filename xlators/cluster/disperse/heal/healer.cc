@@ -81,7 +81,8 @@ Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode)
     bytes = std::max(bytes, cluster::allocated_bytes((*found.answers[child])->stat));
   bytes = std::min(bytes * group_.needed(), found.xattrs[good.front()].size);
   return HealEstimate{.margin = good.size() - std::min(good.size(), group_.needed()),
-                      .bytes = has_sinks ? bytes : 0};
+                      .bytes = has_sinks ? bytes : 0,
+                      .work_bytes = has_sinks || !found.unreadable.empty() ? bytes : 0};
 }
 
 /// While a client holds the lock, a dirty count of one belongs to its current change. Attributes

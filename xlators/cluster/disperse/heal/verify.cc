@@ -122,7 +122,7 @@ Result<Void> Healer::scrub(Call& call, const InodePtr& inode) {
   Result<Void> outcome = Void{};
   cluster::HoleSkipper holes(group_, Fd::anonymous(inode, O_RDWR), compare_bytes_max);
   for (std::uint64_t offset = 0;; offset += compare_bytes_max) {
-    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    if (is_stopping()) return group_.raise(Errno::canceled);
     HeldLock held(group_, inode, {}, call);
     TRY_VOID(held.begin(false));
     checked &= group_.same_session(held.members(), sessions);

@@ -368,8 +368,8 @@ Result<Void> Healer::extend_peers(Call& call, const FdPtr& fd, DataPlan& plan) {
 }
 
 /// Copies several blocks concurrently, each under its own range lock, so that clients can continue.
-/// Holes are skipped only if the other good replicas have them too, because a hole of the source can
-/// be damage that only they reveal.
+/// Holes are skipped only if the other good replicas have them too, because a hole of the source
+/// can be damage that only they reveal.
 /// cost  3 round trips for each equal block, 3 more for one that differs. Suspends.
 /// errors  the source's · again: the source is now blamed
 Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
@@ -399,7 +399,7 @@ Result<Void> Healer::copy_data(Call& call, const FdPtr& fd, DataPlan& plan) {
 Result<Void> Healer::copy_block(Call& call, const FdPtr& fd, DataPlan& plan, Part block) {
   BrickLock lock =
       BrickLock::make(group_, fd->inode(), Extent::bytes(block.offset, block.size), call);
-  if (this_fiber::stopping() || (!plan.stays_locked && !lock_all(lock, plan.present, false)))
+  if (is_stopping() || (!plan.stays_locked && !lock_all(lock, plan.present, false)))
     return group_.raise(Errno::canceled);
   const std::vector<Part> parts =
       plan.is_full ? std::vector{block} : parts_that_differ(call, fd, plan, block);

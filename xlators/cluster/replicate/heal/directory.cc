@@ -136,7 +136,7 @@ Result<Void> Healer::crawl(Call& call, const InodePtr& directory, EntryPlan& pla
     return is_private(*directory, entry) || (plan.is_full && !plan.seen.insert(entry).second);
   });
   for (std::size_t begin = 0; begin < names.size(); begin += names_at_once) {
-    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    if (is_stopping()) return group_.raise(Errno::canceled);
     between_steps(*directory, 0);
     const std::size_t count = std::min(names_at_once, names.size() - begin);
     // The index need not keep a healed name, unless a child is down.

@@ -115,7 +115,9 @@ Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode)
   for (const std::size_t child : source.stat.is_regular() ? answered(seen) : ChildSet())
     bytes =
         std::max(bytes, std::min(cluster::allocated_bytes(seen[child]->stat), source.stat.size));
-  return HealEstimate{.margin = good.size() - 1, .bytes = has_sinks ? bytes : 0};
+  return HealEstimate{.margin = good.size() - 1,
+                      .bytes = has_sinks ? bytes : 0,
+                      .work_bytes = needs(seen, group_.all()).data ? bytes : 0};
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {

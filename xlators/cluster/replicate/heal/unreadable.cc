@@ -40,7 +40,7 @@ Result<Healed> Healer::repair_unreadable(Call& call, const FdPtr& fd, ChildSet p
   const std::uint64_t size = found.seen[good.front()]->stat.size;
   cluster::HoleSkipper holes(group_, fd, scanned_bytes);
   for (std::uint64_t offset = 0; offset < size; offset += scanned_bytes) {
-    if (this_fiber::stopping()) return group_.raise(Errno::canceled);
+    if (is_stopping()) return group_.raise(Errno::canceled);
     offset = holes.skip(call, good, offset, size);
     const Part block{.offset = offset,
                      .size = static_cast<std::uint32_t>(std::min(scanned_bytes, size - offset))};

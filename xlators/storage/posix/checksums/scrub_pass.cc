@@ -62,8 +62,8 @@ Result<DiskSums> sums_on_disk(const Node& file, std::uint64_t first) {
   return disk;
 }
 
-/// Returns the block at which a pass goes on, after a step has ended at `next`. It leaves out the rest
-/// of a hole, up to the first block in which the checksums or the damage list expect data.
+/// Returns the block at which a pass goes on, after a step has ended at `next`. It leaves out the
+/// rest of a hole, up to the first block in which the checksums or the damage list expect data.
 Result<std::uint64_t> skip_hole(FileChecksums& file, const Node& node, std::uint64_t next,
                                 const DiskSums& disk) {
   if (disk.hole_end <= next) return next;

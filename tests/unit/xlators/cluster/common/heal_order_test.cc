@@ -48,6 +48,17 @@ TEST(Backlog, CountsWhatOtherDaemonsHaveHealed) {
   EXPECT_EQ(backlog.progress(500, 0, false, 10s).seconds_left, 0u);
 }
 
+TEST(Backlog, KeepsOnlyThePendingFilesForTheNextSweep) {
+  constexpr cluster::HealEstimate each{.margin = 1, .bytes = 1 << 30};
+  cluster::Backlog backlog;
+  for (int i = 0; i < 3; ++i) backlog.add_unqueued(each, 0s);
+  backlog.remove(each);
+  backlog.restart({each});
+  const HealProgress progress = backlog.progress(1, 0, true, 10s);
+  EXPECT_EQ(progress.bytes, each.bytes);
+  EXPECT_EQ(progress.seconds_left, 10u);
+}
+
 class HealOrderTest : public GroupTest {};
 
 /// Brick 2 misses a small write to each of 24 files, and brick 1 also a large one to `at_risk`.
