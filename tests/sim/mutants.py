@@ -73,7 +73,7 @@ PROGRAMS = {
     "stray-write-tests": ("tests/unit/distribute_test", "--gtest_filter=StrayWrites.*"),
     "write-group-tests": ("tests/unit/replicate_test", "--gtest_filter=WriteGroupsTest.*"),
     "append-tests": ("tests/unit/distribute_test", "--gtest_filter=ApplyOnce.*"),
-    "heal-cost-tests": ("tests/unit/replicate_test", "--gtest_fail_fast sparse_heal_test.cc"),
+    "heal-cost-tests": ("tests/unit/replicate_test", "--gtest_fail_fast sparse_heal_test.cc small_heal_test.cc"),
     "lost-lock-tests": ("tests/unit/distribute_test", "--gtest_filter=LostLocks.AHealer*"),
     # The simulators do not corrupt data silently.
     "checksum-tests": (POSIX_TEST, "--gtest_filter=ChecksumsTest.*"),

@@ -16,6 +16,7 @@ replicate_sources = files(
   'heal/name/repair.cc', 'heal/name/survey.cc', 'heal/name/without_gfid.cc',
   'non-atomic/interrupted_change.cc', 'non-atomic/trusted.cc',
   'thin_arbiter/clearing.cc', 'thin_arbiter/id_file.cc', 'thin_arbiter/thin_arbiter.cc',
+  'heal/estimate.cc',
 )
 replicate_lib = static_library('replicate', replicate_sources, 'module.cc',
   link_with: cluster_common_lib,

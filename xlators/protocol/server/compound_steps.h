@@ -69,7 +69,7 @@ inline Dict take_counter_keys(Dict& xdata) {
 }
 
 /// A new object is locked before it exists, so that no other client can have changed it.
-template <AnyOf<Setattr, Fsetattr, Create, Mkdir> F>
+template <AnyOf<Lookup, Setattr, Fsetattr, Create, Mkdir> F>
 Result<typename F::Reply> run_with_lock_first(Xlator& brick, Call& call, F& op) {
   const auto wanted = compound_keys::FirstLock::decode(
       op.xdata.get_bytes(compound_keys::lock_first).value_or(std::string_view()));
@@ -89,7 +89,8 @@ Result<typename F::Reply> run_with_lock_first(Xlator& brick, Call& call, F& op) 
   Result<typename F::Reply> reply = brick.fop(call, op);
   if (!locked) return reply;
   bool is_kept = reply.has_value();
-  if constexpr (NewEntry<F>) is_kept = is_kept && reply->stat.gfid == inode->gfid();
+  if constexpr (NewEntry<F> || std::same_as<F, Lookup>)
+    is_kept = is_kept && reply->stat.gfid == inode->gfid();
   if (!is_kept) {
     lock.release();
     return reply;
@@ -132,7 +133,7 @@ inline void end_new_file(Xlator& brick, const Call& call, const Fxattrop& op, Di
 /// Sends the fop to the brick, with the steps that its xdata asks for. Suspends.
 template <class F>
 Result<typename F::Reply> run_with_steps(Xlator& brick, Call& call, F& op) {
-  if constexpr (AnyOf<F, Setattr, Fsetattr, Create, Mkdir>)
+  if constexpr (AnyOf<F, Lookup, Setattr, Fsetattr, Create, Mkdir>)
     if (op.xdata.contains(compound_keys::lock_first)) return run_with_lock_first(brick, call, op);
   if constexpr (std::same_as<F, Write>)
     if (op.xdata.contains(compound_keys::then_setattr)) return run_with_setattr(brick, call, op);

@@ -31,7 +31,7 @@ inline Result<std::optional<LockBeforeFop>> take_directory_lock(Xlator& brick, c
 /// The lookup goes on without the lock if another owner holds it. Suspends.
 inline Result<Lookup::Reply> run_with_rmdir_step(Xlator& brick, Call& call, Lookup& op) {
   const Gfid gfid = op.xdata.get_gfid(compound_keys::before_rmdir).value_or(Gfid::null());
-  if (gfid.is_null()) return brick.fop(call, op);
+  if (gfid.is_null()) return run_with_steps(brick, call, op);
   op.xdata.erase(compound_keys::before_rmdir);
   TRY(std::optional<LockBeforeFop> lock,
       take_directory_lock(brick, call, op.xdata, compound_keys::lock_first,

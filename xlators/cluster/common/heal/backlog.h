@@ -14,12 +14,17 @@
 
 namespace ashlar::cluster {
 
-/// What an object's heal involves, judged without locks. It affects only the order and the pace.
+/// What an object's heal involves, judged without locks. It affects only the order, the pace and
+/// the questions that heal asks under its locks.
 struct HealEstimate {
+  static constexpr std::uint64_t small_bytes_max = 128 << 10;
+
   std::size_t margin = 0;  ///< How many more bricks can fail without the loss of the object's data.
   std::uint64_t bytes = 0;  ///< The data that heal must examine for bricks that are behind.
   /// The data that heal may have to read, also to compare bricks or to find bad blocks.
   std::uint64_t work_bytes = 0;
+  /// The likely source, if the object is a small replicated file whose data needs heal.
+  std::optional<std::size_t> small_source = {};
 };
 
 class Backlog {

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "protocol/compound_keys.h"
 #include "protocol/fops/slow_clock.h"
 #include "protocol/names/internal_xattrs.h"
 #include "xlators/cluster/common/group_keys.h"
@@ -86,6 +87,19 @@ ChildSet set_times(ChildGroup& group, Call& call, const Loc& loc, const Lookup::
   return done;
 }
 
+/// Sends `write`, if there is one, and then `set`. Returns the attributes afterwards.
+Result<Iatt> write_and_set(ChildGroup& group, Call& call, std::size_t sink,
+                           std::optional<Write> write, const Setattr& set) {
+  if (write) {
+    if (group[sink].supports_steps) compound_keys::add_setattr(write->xdata, set.stbuf, set.valid);
+    TRY(const Write::Reply done, group.wind(sink, call, *write));
+    if (done.written != write->data.size()) return group.raise(Errno::nospc);
+    if (const Iatt* after = done.xdata.get_iatt(compound_keys::then_setattr)) return *after;
+  }
+  TRY(const Setattr::Reply done, group.wind(sink, call, set));
+  return done.poststat;
+}
+
 }  // namespace
 
 Dict request_attributes() {
@@ -112,7 +126,7 @@ Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inod
 
 Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
                                  const Lookup::Reply& right, std::size_t sink,
-                                 const Lookup::Reply& there) {
+                                 const Lookup::Reply& there, std::optional<Write> write) {
   const Loc loc = Loc::of(inode);
   // The brick keeps the later of both times, and creates the xattr if it is missing.
   Dict times;
@@ -124,8 +138,8 @@ Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& 
   const Setattr last{.loc = loc,
                      .stbuf = right.stat,
                      .valid = access | setattr_valid::atime | setattr_valid::mtime};
-  TRY(const Setattr::Reply set, group.wind(sink, call, last));
-  TRY_VOID(spread_later_ctime(group, call, right, sink, set.poststat));
+  TRY(const Iatt after, write_and_set(group, call, sink, std::move(write), last));
+  TRY_VOID(spread_later_ctime(group, call, right, sink, after));
   return copy_capabilities(group, call, loc, right, sink);
 }
 

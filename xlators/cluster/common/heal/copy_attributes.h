@@ -1,6 +1,8 @@
 // Heals owner, mode, xattrs and times. Xattrs that are specific to a brick are left alone.
 #pragma once
 
+#include <optional>
+
 #include "xlators/cluster/common/child_group.h"
 
 namespace ashlar::cluster {
@@ -18,10 +20,12 @@ Result<Void> copy_attributes(ChildGroup& group, Call& call, const InodePtr& inod
                              const Lookup::Reply& there);
 /// Combines copy_attributes() and copy_times(), for an object that cannot change meanwhile. Both
 /// lookups must have used request_attributes().
-/// cost  1 to 3 round trips. Suspends.
+/// write   is sent after the xattrs, and carries the other attributes if the brick supports that
+/// cost    1 to 4 round trips. Suspends.
+/// errors  the sink's · nospc: a short write
 Result<Void> copy_all_attributes(ChildGroup& group, Call& call, const InodePtr& inode,
                                  const Lookup::Reply& right, std::size_t sink,
-                                 const Lookup::Reply& there);
+                                 const Lookup::Reply& there, std::optional<Write> write = {});
 /// Copies the source's current times, including the mdata xattr. Returns the children that have
 /// them afterwards.
 /// cost  3 round trips. Suspends.

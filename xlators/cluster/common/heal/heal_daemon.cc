@@ -26,7 +26,7 @@ Call HealDaemon::daemon_call() { return {.pid = pids::self_heal, .priority = Pri
 
 void HealDaemon::start() {
   work_.between_steps = std::bind_front(&HealDaemon::between_steps, this);
-  work_.on_created = [this](const Gfid& directory, const Iatt& made) {
+  work_.on_created = [this](const Gfid& directory, const HealWork::Created& made) {
     if (const auto found = running_.find(directory);
         found != running_.end() && found->second.on_created)
       found->second.on_created(made);
@@ -223,10 +223,11 @@ Result<DictReply> HealDaemon::report_progress() {
 Result<Healed> HealDaemon::heal_paced(const InodePtr& inode, RunningHeal heal) {
   heal.up = group_.up();
   const Call call = deleted_files::reaching(daemon_call(), heal.is_deleted);
+  const HealEstimate estimate = heal.estimate;
   // A sweep and a full crawl can meet at one object.
   const auto [place, is_first] = running_.emplace(inode->gfid(), std::move(heal));
   between_steps(*inode, 0);
-  Result<Healed> outcome = work_.heal_object(call, inode);
+  Result<Healed> outcome = work_.heal_examined(call, inode, estimate);
   if (is_first) running_.erase(place);
   return outcome;
 }
@@ -409,14 +410,16 @@ Result<Void> HealDaemon::heal_tree(std::size_t child, const InodePtr& top, HealC
 
 /// No index may list the object, so it is handed over only if the queue has room. Suspends.
 void HealDaemon::heal_in_tree(std::size_t child, const InodePtr& inode, HealCrawl& crawl) {
+  HealEstimate estimate;
   if (inode->type() == S_IFREG) {
     // After an error, the heal reports it.
-    const HealEstimate estimate = work_.estimate(daemon_call(), inode).value_or(HealEstimate{});
+    estimate = work_.estimate(daemon_call(), inode).value_or(HealEstimate{});
     if (large_files_.has_room_for(estimate) &&
         hand_over({.gfid = inode->gfid(), .estimate = estimate, .child = child}))
       return;
   }
-  record_outcome(inode->gfid(), heal_paced(inode, {.estimate = {.margin = 1}}), crawl);
+  estimate.margin = 1;  // a crawl always yields to clients
+  record_outcome(inode->gfid(), heal_paced(inode, {.estimate = estimate}), crawl);
 }
 
 }  // namespace ashlar::cluster

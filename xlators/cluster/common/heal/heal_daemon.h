@@ -50,6 +50,11 @@ class HealWork {
   virtual Result<HealEstimate> estimate(const Call& call, const InodePtr& inode) = 0;
   /// Heals everything that the object needs.
   virtual Result<Healed> heal_object(const Call& call, const InodePtr& inode) = 0;
+  /// As heal_object(), but it may save the first look at an object that has been examined.
+  virtual Result<Healed> heal_examined(const Call& call, const InodePtr& inode,
+                                       const HealEstimate&) {
+    return heal_object(call, inode);
+  }
   /// Creates empty copies of a deleted file on the children that lack it, if the others can fill
   /// them. A call with deleted_files::reaching_flag then heals it like any other file.
   /// errors  nodata: no heal can restore the file any more · the children's
@@ -94,9 +99,12 @@ class HealWork {
   /// of bytes that it has dealt with since the last call. The daemon sets it. May suspend.
   std::function<void(const Inode&, std::uint64_t bytes)> between_steps = [](const Inode&,
                                                                             std::uint64_t) {};
+  struct Created {
+    Iatt stat;
+    std::optional<HealEstimate> estimate = {};  ///< If the heal of the name has shown it.
+  };
   /// A heal calls this when it has created an entry of `directory` on a brick. The daemon sets it.
-  std::function<void(const Gfid& directory, const Iatt& made)> on_created = [](const Gfid&,
-                                                                               const Iatt&) {};
+  std::function<void(const Gfid& directory, const Created&)> on_created = [](auto&&...) {};
 
  protected:
   ~HealWork() = default;
@@ -152,7 +160,7 @@ class HealDaemon {
     std::uint64_t copied_bytes = 0;
     bool is_deleted = false;
     /// If they are set, they follow HealWork::on_created and HealWork::between_steps.
-    std::function<void(const Iatt&)> on_created = {};
+    std::function<void(const HealWork::Created&)> on_created = {};
     std::function<void()> on_step = {};
   };
 
@@ -180,11 +188,11 @@ class HealDaemon {
   void add_to_counts(const HealCrawl& crawl);
   bool may_run(std::size_t child) const;
   static Call daemon_call();
-  /// Calls `work` for each item on a fiber of its own, with the concurrency that the policy allows.
-  /// Stops early when may_run() turns false.
+  /// Calls `work` for each item on a fiber of its own, by default with the concurrency that the
+  /// policy allows. Stops early when may_run() turns false.
   template <class Things, class Work>
-  void for_each_parallel(std::size_t child, Things& things, Work work) {
-    Semaphore slots(std::max<std::size_t>(work_.heal_policy().threads, 1));
+  void for_each_parallel(std::size_t child, Things& things, Work work, std::size_t at_once = 0) {
+    Semaphore slots(std::max<std::size_t>({work_.heal_policy().threads, at_once, 1}));
     Nursery fibers;
     for (auto& thing : things) {
       if (slots.acquire() == Wake::canceled || !may_run(child)) break;

@@ -4,6 +4,7 @@
 // Large files are handed to the daemon's queue, and nothing here waits for them.
 #include <algorithm>
 #include <mutex>
+#include <set>
 
 #include "core/runtime/reached.h"
 #include "protocol/brick/deleted_survey.h"
@@ -20,6 +21,8 @@ constexpr std::size_t window_entries = 10000, search_entries = 1000;
 constexpr std::size_t waiting_entries_min = 1000;
 /// The heal of a directory pauses to heal the files that it has created, once they are so many.
 constexpr std::size_t created_files_max = 64;
+/// The heal of a small file mostly waits for round trips and syncs, which concurrent ones share.
+constexpr std::size_t small_files_per_slot = 8, small_files_max = 32;
 /// A brick that keeps reconnecting must not postpone the heal of files for ever.
 constexpr int fruitless_restarts_max = 2;
 
@@ -64,6 +67,7 @@ class HealDaemon::Sweep {
   struct Listed : IndexEntry {
     HealEstimate estimate = {};
     std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error, or if skipped.
+    bool is_examined = false;
   };
   using Some = std::vector<Listed*>;
 
@@ -79,6 +83,13 @@ class HealDaemon::Sweep {
                                 : group_.inodes().intern(entry.gfid, entry.type);
   }
 
+  /// heal_file() makes the larger files among them wait for a slot.
+  void for_each_file(auto& files, auto work) {
+    const std::size_t slots = daemon_.work_.heal_policy().threads;
+    daemon_.for_each_parallel(child_, files, work,
+                              std::min(slots * small_files_per_slot, small_files_max));
+  }
+
   // --- Windows ----------------------------------------------------------------------------------
 
   Result<Void> heal_windows() {
@@ -90,7 +101,10 @@ class HealDaemon::Sweep {
       daemon_.for_each_parallel(child_, unknown, [&](Listed* one) { find_type(*one); });
       for (Listed& one : window)
         if (one.type != 0) (one.type == S_IFDIR ? directories : files).push_back(&one);
+      for (const Listed* one : files) due_files_.insert(one->gfid);
       heal_directories(std::move(directories));
+      std::erase_if(files, [&](const Listed* one) { return !due_files_.contains(one->gfid); });
+      due_files_.clear();
       heal_files(files);
     }
     return Void{};
@@ -140,10 +154,14 @@ class HealDaemon::Sweep {
   void heal_directory(Listed& directory) {
     std::vector<Listed> files;
     RunningHeal heal;
-    heal.on_created = [&](const Iatt& made) {
+    heal.on_created = [&](const HealWork::Created& entry) {
+      const Iatt& made = entry.stat;
       std::vector<Listed>& created = made.is_dir() ? created_directories_ : files;
       if (created.size() < window_entries && (made.is_dir() || made.is_regular()))
-        created.push_back({{.gfid = made.gfid, .type = made.type()}});
+        created.push_back({{.gfid = made.gfid, .type = made.type()},
+                           entry.estimate.value_or(HealEstimate{}),
+                           Healed::incomplete,
+                           entry.estimate.has_value()});
     };
     heal.on_step = [&] {
       if (files.size() >= created_files_max) heal_created(std::exchange(files, {}));
@@ -171,12 +189,13 @@ class HealDaemon::Sweep {
   void heal_created(std::vector<Listed> files) {
     if (files.empty()) return;
     const std::lock_guard turn(healing_created_);
-    daemon_.for_each_parallel(child_, files, [&](Listed& one) {
+    for_each_file(files, [&](Listed& one) {
       if (!is_current()) return;
-      examine(one);
+      if (!one.is_examined) examine(one);
       if (one.estimate.margin > 0 && ++created_with_margin_ >= created_files_max) begin_search();
       daemon_.backlog_.add_unqueued(one.estimate, group_.lane().now());
       heal_file(one);
+      if (one.outcome == Healed::healed) due_files_.erase(one.gfid);
     });
   }
 
@@ -188,15 +207,18 @@ class HealDaemon::Sweep {
     has_met_files_ = true;
     Backlog& backlog = daemon_.backlog_;
     backlog.expect(files.size());
-    daemon_.for_each_parallel(child_, files, [&](Listed*& one) {
+    for_each_file(files, [&](Listed*& one) {
       if (!is_current()) return;
       examine(*one);
       backlog.add(static_cast<std::size_t>(&one - files.data()), one->estimate);
     });
-    daemon_.for_each_parallel(child_, files, [&](const Listed*) {
+    for_each_file(files, [&](const Listed*) {
       if (!backlog.has_next() || !is_current()) return;
       Listed& one = *files[backlog.take(group_.lane().now())];
       if (one.estimate.margin > 0 && !reader_.is_done()) begin_search();
+      // Such a heal begins with its locks, and another daemon may have done it since.
+      if (one.estimate.small_source && !reader_.still_lists(one))
+        return backlog.remove(one.estimate);
       heal_file(one);
       if (one.outcome == Healed::incomplete) record_incomplete(one);
     });
@@ -206,12 +228,13 @@ class HealDaemon::Sweep {
   /// The backlog counts the file already. Suspends.
   void heal_file(Listed& file) {
     if (hand_over(file)) return daemon_.backlog_.forget(file.estimate);
-    daemon_.slot_freed_.wait_until([&] { return has_free_slot(); });
-    ++used_slots_;
+    const bool needs_slot = file.estimate.work_bytes > HealEstimate::small_bytes_max;
+    daemon_.slot_freed_.wait_until([&] { return !needs_slot || has_free_slot(); });
+    used_slots_ += needs_slot ? 1 : 0;
     file.outcome.reset();
     if (is_current()) heal_listed(file, {});
-    --used_slots_;
-    daemon_.slot_freed_.notify_all();
+    used_slots_ -= needs_slot ? 1 : 0;
+    if (needs_slot) daemon_.slot_freed_.notify_all();
     if (file.outcome == Healed::healed || file.outcome == Healed::clean)
       daemon_.backlog_.remove(file.estimate);
   }
@@ -347,6 +370,7 @@ class HealDaemon::Sweep {
   const bool may_restart_ = daemon_.fruitless_restarts_ < fruitless_restarts_max;
   std::vector<Listed> created_directories_;
   std::vector<IndexEntry> of_deleted_files_;
+  std::set<Gfid> due_files_;  ///< The files of the window that no directory's heal has filled.
   Mutex healing_created_;
   std::size_t created_with_margin_ = 0, used_slots_ = 0;
   bool has_met_files_ = false, has_searched_ = false;

@@ -82,7 +82,8 @@ Result<std::vector<IndexEntry>> IndexReader::next(std::size_t count) {
 bool IndexReader::still_lists(const IndexEntry& entry) {
   for (std::size_t list = 0; list < lists_.size(); ++list)
     if (entry.lists[list] &&
-        group_.wind(child_, call_, Lookup{.loc = Loc::of(lists_[list], entry.gfid.text())}))
+        !is_gone(
+            group_.wind(child_, call_, Lookup{.loc = Loc::of(lists_[list], entry.gfid.text())})))
       return true;
   return false;
 }

@@ -31,7 +31,8 @@ class IndexReader {
   /// errors  the child's
   Result<std::vector<IndexEntry>> next(std::size_t count);
 
-  /// False if another daemon has healed the object meanwhile. cost  1 round trip
+  /// False if another daemon has healed the object meanwhile; true after an error.
+  /// cost  1 round trip
   bool still_lists(const IndexEntry& entry);
   /// Errors are ignored, because the next sweep finds the entry again.
   void drop(const IndexEntry& entry);

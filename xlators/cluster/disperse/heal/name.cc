@@ -219,7 +219,7 @@ Result<Void> Healer::make(Call& call, std::size_t child, const Loc& place, std::
         Mknod{.loc = place, .dev = stat.device(), .mode = stat.mode, .xdata = std::move(xdata)}));
   }
   reached("disperse heal: a missing name is created");
-  on_created(place.pargfid(), stat);
+  on_created(place.pargfid(), {.stat = stat});
   // Files and directories get their times with their content. Nothing would show that others lack
   // them.
   if (!has_content && !is_there) copy_times(group_, call, object, source, ChildSet::of(child));

@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/heal/copy_attributes.h"
 #include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
+#include "xlators/cluster/replicate/heal/estimate.h"
 #include "xlators/cluster/replicate/heal/healer.h"
 #include "xlators/cluster/replicate/heal/latest_times.h"
 
@@ -299,8 +300,7 @@ bool Healer::commit_source(Call& call, const InodePtr& inode, std::size_t winner
 void Healer::choose_data_source(DataPlan& plan) const {
   ChildSet candidates = plan.sources - group_.arbiters();
   if (candidates.empty()) candidates = plan.sources;
-  const ChildSet local = candidates & group_.local();
-  plan.source = local.empty() ? candidates.front() : local.front();
+  plan.source = choose_source(group_, candidates);
   const Iatt& stat = plan.seen[plan.source]->stat;
   plan.size = stat.size;
   for (const std::size_t child : assess(plan.seen, group_.arbiters()).data)

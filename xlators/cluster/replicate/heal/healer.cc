@@ -8,8 +8,8 @@
 #include "core/runtime/reached.h"
 #include "protocol/brick/deleted_files.h"
 #include "protocol/names/reserved_names.h"
-#include "xlators/cluster/common/heal/holes.h"
 #include "xlators/cluster/replicate/failed_sync.h"
+#include "xlators/cluster/replicate/heal/estimate.h"
 #include "xlators/cluster/replicate/unverified.h"
 
 namespace ashlar::replicate {
@@ -66,7 +66,7 @@ Result<Healed> Healer::heal(const Call& caller, const InodePtr& inode, const Hea
   Healed outcome = Healed::clean;
   std::optional<Healed> at_once;
   if (request.op == HealOp::none && needs.data && group_.options().heals_at_once)
-    at_once = heal_small_file(caller, inode, present);
+    at_once = heal_small_file(caller, inode, present, estimate_heal(group_, seen, true));
   if (at_once) outcome = *at_once;
   // Each brick creates the trash by itself, so no blame shows that a new disk lacks its xattrs.
   if (!at_once && (needs.metadata || inode->gfid() == trash::folder_gfid)) {
@@ -107,17 +107,20 @@ HealWork::Policy Healer::heal_policy() const {
 
 Result<HealEstimate> Healer::estimate(const Call& caller, const InodePtr& inode) {
   TRY(const ReplicaStates seen, replicas_.look(own_call(caller), inode));
-  const ChildSet good = assess(seen, group_.arbiters()).data;
-  if (good.empty()) return HealEstimate{};
-  const ReplicaState& source = *seen[good.front()];
-  const bool has_sinks = good != group_.all() - group_.arbiters();
-  std::uint64_t bytes = 0;
-  for (const std::size_t child : source.stat.is_regular() ? answered(seen) : ChildSet())
-    bytes =
-        std::max(bytes, std::min(cluster::allocated_bytes(seen[child]->stat), source.stat.size));
-  return HealEstimate{.margin = good.size() - 1,
-                      .bytes = has_sinks ? bytes : 0,
-                      .work_bytes = needs(seen, group_.all()).data ? bytes : 0};
+  // Until a child has the name, only the ordinary heal can help it.
+  HealEstimate estimate = estimate_heal(group_, seen, needs(seen, group_.up()).data);
+  if (answered(seen) != group_.up()) estimate.small_source.reset();
+  return estimate;
+}
+
+/// Only a complete heal is final. In any other case, heal_object() finds out what is left.
+Result<Healed> Healer::heal_examined(const Call& call, const InodePtr& inode,
+                                     const HealEstimate& estimate) {
+  const ChildSet present = this->present({});
+  if (estimate.small_source && group_.options().heals_at_once && !present.empty() &&
+      heal_small_file(call, inode, present, estimate) == Healed::healed)
+    return Healed::healed;
+  return heal_object(call, inode);
 }
 
 Xattrop Healer::zeros(const InodePtr& inode) const {
@@ -254,11 +257,11 @@ Result<Void> Healer::blame_absent(Call& call, const InodePtr& inode, ChangeType 
 }
 
 /// Subtracts the counts in `before`, in these `words`, for the present children that are healed
-/// now. If `last` is given, bricks that support it also release that lock. Returns the children
-/// that did. The dirty counts stay while they are the only sign that one of `unhealed` differs.
+/// now. The dirty counts stay while they are the only sign that one of `unhealed` differs.
+/// update  sends the counters to a child, instead of a plain XATTROP
 /// cost  1 round trip, for entries 2. Suspends.
-Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
-                              const Witnesses& before, ChildSet unhealed, BrickLock* last) {
+Result<Void> Healer::undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
+                          ChildSet unhealed, const Update& update) {
   Shield shield;
   if (ThinArbiter* arbiter = group_.thin_arbiter(); arbiter != nullptr && inode->is_root())
     TRY_VOID(arbiter->guard_new_brick(before, std::ranges::count(words, ChangeType::entry) > 0));
@@ -268,7 +271,7 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
     for (const ChangeType word : words) out[word] = counter[word];
     return out.negated();
   };
-  ChildSet unblamed = unhealed, unlocked, self_accused;
+  ChildSet unblamed = unhealed, self_accused;
   for (const ChangeType word : words) unblamed -= accused(before, word);
   for (const std::size_t child : present)
     if (!before[child]->pending[child].is_zero()) self_accused.add(child);
@@ -278,13 +281,10 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
       group_.names().set_pending(counters, other, negated(before[child]->pending[other]));
     if (healed.contains(child) && unblamed.empty())
       group_.names().set_dirty(counters, negated(before[child]->dirty));
-    if (!last)
-      return group_.wind(
-          child, call,
-          Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_name_index(*inode)});
-    Result<DictReply> counted = update_counters(group_, child, *last, counters, {}, true);
-    if (is_unlocked(counted)) unlocked.add(child);
-    return counted;
+    if (update) return update(child, counters);
+    return group_.wind(
+        child, call,
+        Xattrop{.loc = Loc::of(inode), .dict = counters, .xdata = keeping_name_index(*inode)});
   };
   // Children that blame themselves come first. If one fails, the others' indices still list the
   // object.
@@ -301,7 +301,7 @@ Result<ChildSet> Healer::undo(Call& call, const InodePtr& inode, Words words,
       after[child] = Witness::read(group_.names(), (*answers[child])->dict);
     if (!is_due(after, ChangeType::entry, group_.all())) purge_name_index(call, inode, present);
   }
-  return unlocked;
+  return Void{};
 }
 
 /// Withdraws the blame of a child that was chosen as the source, before anything is copied. It then

@@ -88,6 +88,8 @@ class Healer final : public HealWork, private HealSteps {
   Policy heal_policy() const override;
   Result<HealEstimate> estimate(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_object(const Call& call, const InodePtr& inode) override;
+  Result<Healed> heal_examined(const Call& call, const InodePtr& inode,
+                               const HealEstimate& estimate) override;
   Result<Void> restore_deleted(const Call& caller, const InodePtr& inode) override;
   Result<Healed> heal_entry_of(const Call& call, const InodePtr& directory,
                                const std::string& entry) override {
@@ -134,8 +136,9 @@ class Healer final : public HealWork, private HealSteps {
   ChildSet keep_dirty(Call& call, const InodePtr& inode, ChildSet sinks);
   Inspection look_and_blame_damaged(Call& call, const InodePtr& inode, ChildSet present);
   using Words = std::initializer_list<ChangeType>;
-  Result<ChildSet> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
-                        ChildSet unhealed, BrickLock* last = nullptr);
+  using Update = std::function<Result<DictReply>(std::size_t child, const Dict& counters)>;
+  Result<Void> undo(Call& call, const InodePtr& inode, Words words, const Witnesses& before,
+                    ChildSet unhealed, const Update& update = {});
   Result<Void> make_source(Call& call, const InodePtr& inode, ChangeType type, std::size_t source,
                            const Witnesses& before, ChildSet spared = {});
 
@@ -144,8 +147,13 @@ class Healer final : public HealWork, private HealSteps {
 
   // small_file.cc
   struct SmallFilePlan;
-  std::optional<Healed> heal_small_file(const Call& caller, const InodePtr& inode,
-                                        ChildSet present);
+  std::optional<Healed> heal_small_file(const Call& caller, const InodePtr& inode, ChildSet present,
+                                        const HealEstimate& estimate);
+  struct SmallFileLocks;
+  std::optional<Inspection> lock_and_look(Call& call, SmallFileLocks& locks, ChildSet present,
+                                          const HealEstimate& estimate);
+  std::optional<Payload> read_small_file(Call& call, const FdPtr& fd, const Lookup::Reply& found,
+                                         std::size_t source);
   std::optional<SmallFilePlan> plan_small_file(const Inspection& found) const;
   ChildSet copy_small_file(Call& call, const InodePtr& inode, const Inspection& found,
                            const SmallFilePlan& plan);
@@ -238,6 +246,9 @@ class Healer final : public HealWork, private HealSteps {
                                                  const Inspection& directory,
                                                  const HealRequest& request, Awaited awaited,
                                                  bool may_recover);
+
+  /// The generation of the connections in which a brick has ignored the lock of a lookup.
+  std::uint32_t lookups_lock_nothing_in_ = 0;
 };
 
 }  // namespace ashlar::replicate

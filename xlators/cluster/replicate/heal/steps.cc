@@ -96,8 +96,13 @@ Inspection HealSteps::look(Call& call, const Loc& loc, const Dict& more, ChildSe
 Inspection HealSteps::look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
   Lookup op{.loc = loc, .xdata = more};
   replicas_.request(op.xdata);
+  return evaluate(group_.wind_all(present, call, op), present);
+}
+
+/// The lookups must have had the questions of GoodReplicas::request(). May suspend.
+Inspection HealSteps::evaluate(Answers<Lookup> answers, ChildSet present) {
   Inspection found{.present = present,
-                   .answers = group_.wind_all(present, call, op),
+                   .answers = std::move(answers),
                    .seen = ReplicaStates(group_.size()),
                    .witnesses = {}};
   for (const std::size_t child : succeeded(found.answers))

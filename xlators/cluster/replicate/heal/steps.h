@@ -42,6 +42,7 @@ class HealSteps {
   bool with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
                          const std::function<void()>& work);
   Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  Inspection evaluate(Answers<Lookup> answers, ChildSet present);
   Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
   std::optional<Direction> direction(const Inspection& found, ChangeType type) const;

@@ -85,7 +85,9 @@ TEST_F(HealOrderTest, HealsFilesWithoutAMarginFirst) {
                                      SimGroup::Plan{.bricks = 6, .redundancy = 2}})
     REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
       make_backlog(group, 4);
-      auto daemon = start_daemon(group);
+      auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
+                                        {"node-uuid", SimGroup::node_uuid},
+                                        {"shd-max-threads", "1"}});
       std::vector<bool> is_at_risk;
       SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, auto, std::uint64_t size) {
         if (fop == Write::name) is_at_risk.push_back(size > 1024);
@@ -93,8 +95,8 @@ TEST_F(HealOrderTest, HealsFilesWithoutAMarginFirst) {
       };
       settle();
       ASSERT_EQ(is_at_risk.size(), 24u);
-      // Four heals run at a time, so their writes may mix with those of the next four.
-      EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 8, true), 4);
+      // Eight heals run at a time, so their writes may mix with those of the next four.
+      EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 12, true), 4);
       EXPECT_TRUE(index_of(group.path(0)).empty());
       daemon->stop();
     }));

@@ -275,14 +275,9 @@ TEST_F(FewMessagesTest, ASmallFileIsHealedInOnePiece) {
         group.start_client({{"iam-self-heal-daemon", "on"}, {"node-uuid", SimGroup::node_uuid}});
     settle();
     const std::vector<std::string> seen = take_seen(*daemon);
-    EXPECT_NE(seen[1].find("lookup inodelk inodelk lookup write setattr fsync xattrop inodelk"),
-              std::string::npos)
-        << seen[1];
-    EXPECT_NE(seen[0].find("lookup inodelk inodelk lookup read fsync xattrop inodelk"),
-              std::string::npos)
-        << seen[0];
-    EXPECT_NE(seen[2].find("lookup inodelk inodelk lookup xattrop inodelk"), std::string::npos)
-        << seen[2];
+    EXPECT_NE(seen[1].find("inodelk lookup write fsync fxattrop"), std::string::npos) << seen[1];
+    EXPECT_NE(seen[0].find("inodelk lookup fsync fxattrop"), std::string::npos) << seen[0];
+    EXPECT_NE(seen[2].find("inodelk lookup fxattrop"), std::string::npos) << seen[2];
     daemon->stop();
     expect_equal_and_clean(group);
     graph->stop();

@@ -910,7 +910,9 @@ TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
     const auto daemon = start_daemon(*group);
     bool is_cut = false;
     const auto cut_and_write = [&](std::string_view fop) {
-      if (fop != Read::name || std::exchange(is_cut, true)) return Errno::ok;
+      // The source sends the content with the lookup that follows the lock.
+      const bool has_read = fop == Lookup::name && group->locks(0) > 0;
+      if (!has_read || std::exchange(is_cut, true)) return Errno::ok;
       for (std::size_t brick = 0; brick < group->size(); ++brick)
         group->network.cut(SimGroup::host(brick));
       settle();
@@ -918,7 +920,7 @@ TEST_F(IncompleteReplicaTest, HealWritesNothingAfterItHasLostItsLocks) {
       return Errno::ok;
     };
     std::size_t late_writes = 0;
-    for (const std::size_t source : {0, 1}) SimGroup::gate(*daemon, source).after = cut_and_write;
+    SimGroup::gate(*daemon, 0).after = cut_and_write;
     SimGroup::gate(*daemon, 2).after = [&](std::string_view fop) {
       if (fop == Write::name && content_on(group->path(2) + "/f") == "two" &&
           content_on(group->path(0) + "/f") == "new")

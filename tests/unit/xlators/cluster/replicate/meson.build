@@ -24,4 +24,4 @@ test('redundant-sets', executable('redundant_sets_test', '../common/atomic_put_t
   '../common/outlived_brick_test.cc', '../common/write_back_test.cc',
   override_options: jumbo, dependencies: [rpc_dep, places_dep, gtest_main_dep]), timeout: 300)
 unit_tests += {'heal-cost': {'program': 'replicate', 'timeout': 300, 'sources': files(
-  '../common/sparse_heal_test.cc', '../common/large_heal_test.cc')}}
+  '../common/sparse_heal_test.cc', '../common/large_heal_test.cc', 'small_heal_test.cc')}}

@@ -3,6 +3,7 @@
 #include "core/runtime/reached.h"
 #include "xlators/cluster/common/as_owner.h"
 #include "xlators/cluster/common/heal/copy_attributes.h"
+#include "xlators/cluster/replicate/heal/estimate.h"
 #include "xlators/cluster/replicate/heal/name/repair.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
 
@@ -107,7 +108,11 @@ Result<Void> NameRepair::recreate(std::size_t child, const Loc& place, std::size
   }
   replicas_.forget(*inode);
   TRY_VOID(make(child, place, source, stat, is_there, std::move(counters)));
-  work_.on_created(place.pargfid(), stat);
+  ReplicaStates replicas(group_.size());
+  for (const std::size_t one : having) replicas[one] = found_.seen[one];
+  HealWork::Created created{.stat = stat};
+  if (!is_there) created.estimate = estimate_heal(group_, replicas, true);
+  work_.on_created(place.pargfid(), created);
   return is_there ? settle_ctime() : Void{};
 }
 
