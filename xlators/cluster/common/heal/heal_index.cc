@@ -83,7 +83,7 @@ class HealDaemon::Sweep {
                                 : group_.inodes().intern(entry.gfid, entry.type);
   }
 
-  /// heal_file() makes the larger files among them wait for a slot.
+  /// with_slot() makes the larger files among them wait for a slot.
   void for_each_file(auto& files, auto work) {
     const std::size_t slots = daemon_.work_.heal_policy().threads;
     daemon_.for_each_parallel(child_, files, work,
@@ -228,15 +228,20 @@ class HealDaemon::Sweep {
   /// The backlog counts the file already. Suspends.
   void heal_file(Listed& file) {
     if (hand_over(file)) return daemon_.backlog_.forget(file.estimate);
-    const bool needs_slot = file.estimate.work_bytes > HealEstimate::small_bytes_max;
-    daemon_.slot_freed_.wait_until([&] { return !needs_slot || has_free_slot(); });
-    used_slots_ += needs_slot ? 1 : 0;
     file.outcome.reset();
-    if (is_current()) heal_listed(file, {});
-    used_slots_ -= needs_slot ? 1 : 0;
-    if (needs_slot) daemon_.slot_freed_.notify_all();
+    with_slot(file, [&] { heal_listed(file, {}); });
     if (file.outcome == Healed::healed || file.outcome == Healed::clean)
       daemon_.backlog_.remove(file.estimate);
+  }
+
+  /// Runs `heal` unless a new sweep takes over meanwhile. A small file needs no slot. Suspends.
+  void with_slot(const Listed& file, auto heal) {
+    const std::size_t slots = file.estimate.work_bytes > HealEstimate::small_bytes_max ? 1 : 0;
+    daemon_.slot_freed_.wait_until([&] { return slots == 0 || has_free_slot(); });
+    used_slots_ += slots;
+    if (is_current()) heal();
+    used_slots_ -= slots;
+    if (slots > 0) daemon_.slot_freed_.notify_all();
   }
 
   /// Large files count against the policy's limit, but never take the sweep's last slot.
@@ -261,7 +266,7 @@ class HealDaemon::Sweep {
            !reader.is_done() && goes_on();) {
         const Result<std::vector<IndexEntry>> entries = reader.next(search_entries);
         if (!entries) return;  // the sweep meets the same error, and reports it
-        daemon_.for_each_parallel(child_, *entries, [&](const IndexEntry& one) { rescue(one); });
+        for_each_file(*entries, [&](const IndexEntry& one) { rescue(one); });
       }
     });
   }
@@ -272,8 +277,10 @@ class HealDaemon::Sweep {
     Listed file{entry};
     examine(file);
     if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid) || hand_over(file)) return;
-    if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
-      daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
+    with_slot(file, [&] {
+      if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
+        daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
+    });
   }
 
   // --- Deleted files ----------------------------------------------------------------------------
