@@ -1,6 +1,8 @@
 // Locks the replicas of an object for a heal, and reads their state.
 #include "xlators/cluster/replicate/heal/steps.h"
 
+#include <mutex>
+
 #include "protocol/brick/deleted_files.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
@@ -193,6 +195,20 @@ Result<bool> HealSteps::is_name_indexed(Call& call, std::size_t child, const Loc
   TRY(const auto entry,
       unless_gone(group_.wind(child, call, Lookup{.loc = Loc::of(index, place.name)})));
   return entry.has_value();
+}
+
+/// As NameAgreement::do_records_cover(), but concurrent heals share a question. It must have been
+/// sent after the caller arrived, because the caller's lookups can have ended the coverage.
+Result<bool> HealSteps::do_records_cover(ChildSet present) {
+  const std::uint64_t asked_before = coverage_.asked;
+  const std::lock_guard turn(coverage_.turn);
+  if (coverage_.answered <= asked_before || coverage_.children != present) {
+    ++coverage_.asked;
+    TRY(coverage_.is_complete, name_agreement_.do_records_cover(present));
+    coverage_.answered = coverage_.asked;
+    coverage_.children = present;
+  }
+  return coverage_.is_complete;
 }
 
 }  // namespace ashlar::replicate

@@ -50,6 +50,7 @@ class HealSteps {
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
   Result<bool> is_name_indexed(Call& call, std::size_t child, const Loc& place);
+  Result<bool> do_records_cover(ChildSet present);
 
  protected:
   friend class LockedName;
@@ -58,6 +59,15 @@ class HealSteps {
   GoodReplicas& replicas_;
   NameAgreement& name_agreement_;
   AnonymousInodes anonymous_;
+
+ private:
+  /// The questions of do_records_cover(), which are numbered from 1, and the last answer.
+  struct Coverage {
+    Mutex turn;
+    std::uint64_t asked = 0, answered = 0;
+    ChildSet children;
+    bool is_complete = false;
+  } coverage_;
 };
 
 }  // namespace ashlar::replicate

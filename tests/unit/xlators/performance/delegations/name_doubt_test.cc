@@ -101,6 +101,27 @@ TEST_F(NameDoubtTest, BlameAloneDecidesARecordedChangeAlsoAfterARestart) {
   });
 }
 
+TEST_F(NameDoubtTest, TheNamesThatAreHealedTogetherShareTheQuestionAboutCoverage) {
+  run_with_directory([&](App& app) {
+    constexpr int names = 32;
+    stop_brick(2);
+    this_fiber::sleep_for(15s);
+    for (int i = 0; i < names; ++i) app.create(app.name("d/" + std::to_string(i)), "");
+    this_fiber::sleep_for(5s);
+    start_brick(2);
+    this_fiber::sleep_for(15s);
+    App healer = mount("healer", "off");
+    int questions = 0;
+    tap(healer, 0).on_request = [&](std::string_view fop, Dict&) { questions += fop == Ipc::name; };
+    healer.at("d");
+    this_fiber::sleep_for(15s);
+    tap(healer, 0).on_request = {};
+    EXPECT_TRUE(std::filesystem::exists(volume.bricks[2].path + "/d/31"));
+    EXPECT_GT(questions, 0);
+    EXPECT_LT(questions, names / 2);
+  });
+}
+
 TEST_F(NameDoubtTest, AChangeWithoutARecordIsInDoubtForAsLongAsItsDirectoryIsNotHealed) {
   run_with_directory([&](App& app) {
     App older = mount_without_records();

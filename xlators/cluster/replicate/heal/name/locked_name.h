@@ -61,7 +61,7 @@ class LockedName {
   Result<bool> is_indexed_on(std::size_t child) {
     return steps_.is_name_indexed(call_, child, place_);
   }
-  Result<bool> do_records_cover() { return steps_.name_agreement_.do_records_cover(present_); }
+  Result<bool> do_records_cover() { return steps_.do_records_cover(present_); }
   Result<std::optional<RenamedFile>> find_renamed(ChildSet losers, ChildSet keepers);
 
   HealSteps& steps_;
