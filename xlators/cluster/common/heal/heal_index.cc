@@ -1,8 +1,10 @@
 // Heals the objects that a brick's indices list, one window after another. In each window the
 // directories come first, together with everything that their heal creates. Then come the files,
 // beginning with those that are closest to being lost. Deleted files that are open come last.
+// Large files are handed to the daemon's queue, and nothing here waits for them.
 #include <algorithm>
 #include <mutex>
+#include <set>
 
 #include "core/runtime/reached.h"
 #include "protocol/brick/deleted_survey.h"
@@ -19,6 +21,8 @@ constexpr std::size_t window_entries = 10000, search_entries = 1000;
 constexpr std::size_t waiting_entries_min = 1000;
 /// The heal of a directory pauses to heal the files that it has created, once they are so many.
 constexpr std::size_t created_files_max = 64;
+/// The heal of a small file mostly waits for round trips and syncs, which concurrent ones share.
+constexpr std::size_t small_files_per_slot = 8, small_files_max = 32;
 /// A brick that keeps reconnecting must not postpone the heal of files for ever.
 constexpr int fruitless_restarts_max = 2;
 
@@ -35,7 +39,7 @@ class HealDaemon::Sweep {
         reader_(group_, daemon_call(), child, !waiting_.is_skipping()) {}
 
   Result<Void> run() {
-    daemon_.backlog_ = Backlog();
+    daemon_.backlog_.restart(daemon_.large_files_.estimates());
     if (daemon_.work_.heal_policy().begins_at_root) {
       Listed root{{.gfid = Gfid::root(), .type = S_IFDIR}};
       heal_directory(root);
@@ -62,7 +66,8 @@ class HealDaemon::Sweep {
  private:
   struct Listed : IndexEntry {
     HealEstimate estimate = {};
-    std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error.
+    std::optional<Healed> outcome = Healed::incomplete;  ///< Empty after an error, or if skipped.
+    bool is_examined = false;
   };
   using Some = std::vector<Listed*>;
 
@@ -78,6 +83,13 @@ class HealDaemon::Sweep {
                                 : group_.inodes().intern(entry.gfid, entry.type);
   }
 
+  /// with_slot() makes the larger files among them wait for a slot.
+  void for_each_file(auto& files, auto work) {
+    const std::size_t slots = daemon_.work_.heal_policy().threads;
+    daemon_.for_each_parallel(child_, files, work,
+                              std::min(slots * small_files_per_slot, small_files_max));
+  }
+
   // --- Windows ----------------------------------------------------------------------------------
 
   Result<Void> heal_windows() {
@@ -89,7 +101,10 @@ class HealDaemon::Sweep {
       daemon_.for_each_parallel(child_, unknown, [&](Listed* one) { find_type(*one); });
       for (Listed& one : window)
         if (one.type != 0) (one.type == S_IFDIR ? directories : files).push_back(&one);
+      for (const Listed* one : files) due_files_.insert(one->gfid);
       heal_directories(std::move(directories));
+      std::erase_if(files, [&](const Listed* one) { return !due_files_.contains(one->gfid); });
+      due_files_.clear();
       heal_files(files);
     }
     return Void{};
@@ -139,10 +154,14 @@ class HealDaemon::Sweep {
   void heal_directory(Listed& directory) {
     std::vector<Listed> files;
     RunningHeal heal;
-    heal.on_created = [&](const Iatt& made) {
+    heal.on_created = [&](const HealWork::Created& entry) {
+      const Iatt& made = entry.stat;
       std::vector<Listed>& created = made.is_dir() ? created_directories_ : files;
       if (created.size() < window_entries && (made.is_dir() || made.is_regular()))
-        created.push_back({{.gfid = made.gfid, .type = made.type()}});
+        created.push_back({{.gfid = made.gfid, .type = made.type()},
+                           entry.estimate.value_or(HealEstimate{}),
+                           Healed::incomplete,
+                           entry.estimate.has_value()});
     };
     heal.on_step = [&] {
       if (files.size() >= created_files_max) heal_created(std::exchange(files, {}));
@@ -170,12 +189,13 @@ class HealDaemon::Sweep {
   void heal_created(std::vector<Listed> files) {
     if (files.empty()) return;
     const std::lock_guard turn(healing_created_);
-    daemon_.for_each_parallel(child_, files, [&](Listed& one) {
+    for_each_file(files, [&](Listed& one) {
       if (!is_current()) return;
-      examine(one);
+      if (!one.is_examined) examine(one);
       if (one.estimate.margin > 0 && ++created_with_margin_ >= created_files_max) begin_search();
       daemon_.backlog_.add_unqueued(one.estimate, group_.lane().now());
       heal_file(one);
+      if (one.outcome == Healed::healed) due_files_.erase(one.gfid);
     });
   }
 
@@ -187,25 +207,54 @@ class HealDaemon::Sweep {
     has_met_files_ = true;
     Backlog& backlog = daemon_.backlog_;
     backlog.expect(files.size());
-    daemon_.for_each_parallel(child_, files, [&](Listed*& one) {
+    for_each_file(files, [&](Listed*& one) {
       if (!is_current()) return;
       examine(*one);
       backlog.add(static_cast<std::size_t>(&one - files.data()), one->estimate);
     });
-    daemon_.for_each_parallel(child_, files, [&](const Listed*) {
+    for_each_file(files, [&](const Listed*) {
       if (!backlog.has_next() || !is_current()) return;
       Listed& one = *files[backlog.take(group_.lane().now())];
       if (one.estimate.margin > 0 && !reader_.is_done()) begin_search();
+      // Such a heal begins with its locks, and another daemon may have done it since.
+      if (one.estimate.small_source && !reader_.still_lists(one))
+        return backlog.remove(one.estimate);
       heal_file(one);
       if (one.outcome == Healed::incomplete) record_incomplete(one);
     });
     backlog.clear_queue();
   }
 
+  /// The backlog counts the file already. Suspends.
   void heal_file(Listed& file) {
-    heal_listed(file, {});
+    if (hand_over(file)) return daemon_.backlog_.forget(file.estimate);
+    file.outcome.reset();
+    with_slot(file, [&] { heal_listed(file, {}); });
     if (file.outcome == Healed::healed || file.outcome == Healed::clean)
       daemon_.backlog_.remove(file.estimate);
+  }
+
+  /// Runs `heal` unless a new sweep takes over meanwhile. A small file needs no slot. Suspends.
+  void with_slot(const Listed& file, auto heal) {
+    const std::size_t slots = file.estimate.work_bytes > HealEstimate::small_bytes_max ? 1 : 0;
+    daemon_.slot_freed_.wait_until([&] { return slots == 0 || has_free_slot(); });
+    used_slots_ += slots;
+    if (is_current()) heal();
+    used_slots_ -= slots;
+    if (slots > 0) daemon_.slot_freed_.notify_all();
+  }
+
+  /// Large files count against the policy's limit, but never take the sweep's last slot.
+  bool has_free_slot() const {
+    return used_slots_ == 0 ||
+           used_slots_ + daemon_.large_files_.running() < daemon_.work_.heal_policy().threads;
+  }
+
+  bool hand_over(Listed& file, bool is_deleted = false) {
+    const bool is_handed_over = daemon_.hand_over(
+        {.gfid = file.gfid, .estimate = file.estimate, .child = child_, .is_deleted = is_deleted});
+    if (is_handed_over) file.outcome.reset();
+    return is_handed_over;
   }
 
   /// Files without a margin must not wait for the windows before theirs, or for a long descent. A
@@ -217,7 +266,7 @@ class HealDaemon::Sweep {
            !reader.is_done() && goes_on();) {
         const Result<std::vector<IndexEntry>> entries = reader.next(search_entries);
         if (!entries) return;  // the sweep meets the same error, and reports it
-        daemon_.for_each_parallel(child_, *entries, [&](const IndexEntry& one) { rescue(one); });
+        for_each_file(*entries, [&](const IndexEntry& one) { rescue(one); });
       }
     });
   }
@@ -227,9 +276,11 @@ class HealDaemon::Sweep {
     if (entry.type != S_IFREG || !is_current()) return;
     Listed file{entry};
     examine(file);
-    if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid)) return;
-    if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
-      daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
+    if (file.estimate.margin > 0 || daemon_.running_.contains(file.gfid) || hand_over(file)) return;
+    with_slot(file, [&] {
+      if (daemon_.heal_paced(inode_of(file), {.estimate = file.estimate}) == Healed::healed)
+        daemon_.record_outcome(file.gfid, Healed::healed, crawl_);
+    });
   }
 
   // --- Deleted files ----------------------------------------------------------------------------
@@ -282,11 +333,14 @@ class HealDaemon::Sweep {
         IndexReader(group_, daemon_call(), holder, false)
             .find_and_drop({.gfid = gfid, .lists = {true, true}});
     if (!made) return daemon_.record_outcome(gfid, std::unexpected(made.error()), crawl_);
+    // After an error, the heal reports it.
+    Listed listed{{.gfid = gfid}, daemon_.work_.estimate(call, inode).value_or(HealEstimate{})};
+    if (hand_over(listed, true)) return;
     const Result<Healed> outcome = daemon_.heal_paced(inode, {.is_deleted = true});
     // Programs close such files at any time.
     if (!outcome && is_gone(outcome.error())) return;
     if (outcome == Healed::clean && std::ranges::count(of_deleted_files_, gfid, &IndexEntry::gfid))
-      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));  // as in heal_listed()
+      daemon_.clear_index_entries(inode, true);
     daemon_.record_outcome(gfid, outcome, crawl_);
   }
 
@@ -304,9 +358,8 @@ class HealDaemon::Sweep {
     heal.estimate = listed.estimate;
     const Result<Healed> outcome = daemon_.heal_paced(inode, std::move(heal));
     listed.outcome = outcome ? std::optional(*outcome) : std::nullopt;
-    // Each brick finds the counters zero after an xattrop of zeros, and drops its index entry.
-    if (Call call = daemon_call(); outcome == Healed::clean && reader_.still_lists(listed))
-      (void)group_.wind_all(group_.up(), call, daemon_.work_.zeros(inode));
+    if (outcome == Healed::clean && reader_.still_lists(listed))
+      daemon_.clear_index_entries(inode, false);
     if (outcome != Healed::incomplete) daemon_.record_outcome(listed.gfid, outcome, crawl_);
   }
 
@@ -324,14 +377,15 @@ class HealDaemon::Sweep {
   const bool may_restart_ = daemon_.fruitless_restarts_ < fruitless_restarts_max;
   std::vector<Listed> created_directories_;
   std::vector<IndexEntry> of_deleted_files_;
+  std::set<Gfid> due_files_;  ///< The files of the window that no directory's heal has filled.
   Mutex healing_created_;
-  std::size_t created_with_margin_ = 0;
+  std::size_t created_with_margin_ = 0, used_slots_ = 0;
   bool has_met_files_ = false, has_searched_ = false;
   Nursery search_;
 };
 
 Result<Void> HealDaemon::heal_index(std::size_t child, HealCrawl& crawl) {
-  waiting_[child].begin({group_.generation(), wakes_});
+  waiting_[child].begin({group_.generation(), wakes_ + own_wakes_});
   TRY_VOID(Sweep(*this, child, crawl).run());
   if (this_fiber::stopping()) return group_.raise(Errno::canceled);
   return Void{};

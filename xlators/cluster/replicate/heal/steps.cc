@@ -1,6 +1,8 @@
 // Locks the replicas of an object for a heal, and reads their state.
 #include "xlators/cluster/replicate/heal/steps.h"
 
+#include <mutex>
+
 #include "protocol/brick/deleted_files.h"
 #include "protocol/fops/gone.h"
 #include "xlators/cluster/replicate/transaction/new_entry.h"
@@ -96,8 +98,13 @@ Inspection HealSteps::look(Call& call, const Loc& loc, const Dict& more, ChildSe
 Inspection HealSteps::look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present) {
   Lookup op{.loc = loc, .xdata = more};
   replicas_.request(op.xdata);
+  return evaluate(group_.wind_all(present, call, op), present);
+}
+
+/// The lookups must have had the questions of GoodReplicas::request(). May suspend.
+Inspection HealSteps::evaluate(Answers<Lookup> answers, ChildSet present) {
   Inspection found{.present = present,
-                   .answers = group_.wind_all(present, call, op),
+                   .answers = std::move(answers),
                    .seen = ReplicaStates(group_.size()),
                    .witnesses = {}};
   for (const std::size_t child : succeeded(found.answers))
@@ -188,6 +195,20 @@ Result<bool> HealSteps::is_name_indexed(Call& call, std::size_t child, const Loc
   TRY(const auto entry,
       unless_gone(group_.wind(child, call, Lookup{.loc = Loc::of(index, place.name)})));
   return entry.has_value();
+}
+
+/// As NameAgreement::covered_by_records(), but concurrent heals share a question. It must have been
+/// sent after the caller arrived, because the caller's lookups can have ended the coverage.
+Result<ChildSet> HealSteps::covered_by_records(ChildSet present) {
+  const std::uint64_t asked_before = coverage_.asked;
+  const std::lock_guard turn(coverage_.turn);
+  if (coverage_.answered <= asked_before || coverage_.children != present) {
+    ++coverage_.asked;
+    TRY(coverage_.covered, name_agreement_.covered_by_records(present));
+    coverage_.answered = coverage_.asked;
+    coverage_.children = present;
+  }
+  return coverage_.covered;
 }
 
 }  // namespace ashlar::replicate

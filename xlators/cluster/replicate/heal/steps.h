@@ -42,6 +42,7 @@ class HealSteps {
   bool with_times_locked(const Call& call, const InodePtr& inode, ChildSet present,
                          const std::function<void()>& work);
   Inspection look_once(Call& call, const Loc& loc, const Dict& more, ChildSet present);
+  Inspection evaluate(Answers<Lookup> answers, ChildSet present);
   Inspection look(Call& call, const Loc& loc, const Dict& more, ChildSet present);
   Inspection look_at_name(Call& call, const Loc& place, ChildSet present);
   std::optional<Direction> direction(const Inspection& found, ChangeType type) const;
@@ -49,6 +50,7 @@ class HealSteps {
   Dict first_counters(std::size_t child, const Inspection& found, ChildSet having) const;
   Result<InodePtr> changed_names(Call& call, const InodePtr& directory, std::size_t child);
   Result<bool> is_name_indexed(Call& call, std::size_t child, const Loc& place);
+  Result<ChildSet> covered_by_records(ChildSet present);
 
  protected:
   friend class LockedName;
@@ -57,6 +59,14 @@ class HealSteps {
   GoodReplicas& replicas_;
   NameAgreement& name_agreement_;
   AnonymousInodes anonymous_;
+
+ private:
+  /// The questions of covered_by_records(), which are numbered from 1, and the last answer.
+  struct Coverage {
+    Mutex turn;
+    std::uint64_t asked = 0, answered = 0;
+    ChildSet children, covered;
+  } coverage_;
 };
 
 }  // namespace ashlar::replicate

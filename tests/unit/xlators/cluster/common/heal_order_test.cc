@@ -48,6 +48,17 @@ TEST(Backlog, CountsWhatOtherDaemonsHaveHealed) {
   EXPECT_EQ(backlog.progress(500, 0, false, 10s).seconds_left, 0u);
 }
 
+TEST(Backlog, KeepsOnlyThePendingFilesForTheNextSweep) {
+  constexpr cluster::HealEstimate each{.margin = 1, .bytes = 1 << 30};
+  cluster::Backlog backlog;
+  for (int i = 0; i < 3; ++i) backlog.add_unqueued(each, 0s);
+  backlog.remove(each);
+  backlog.restart({each});
+  const HealProgress progress = backlog.progress(1, 0, true, 10s);
+  EXPECT_EQ(progress.bytes, each.bytes);
+  EXPECT_EQ(progress.seconds_left, 10u);
+}
+
 class HealOrderTest : public GroupTest {};
 
 /// Brick 2 misses a small write to each of 24 files, and brick 1 also a large one to `at_risk`.
@@ -74,7 +85,9 @@ TEST_F(HealOrderTest, HealsFilesWithoutAMarginFirst) {
                                      SimGroup::Plan{.bricks = 6, .redundancy = 2}})
     REQUIRE_BRICKS(simulate(1, plan, [](SimGroup& group) {
       make_backlog(group, 4);
-      auto daemon = start_daemon(group);
+      auto daemon = group.start_client({{"iam-self-heal-daemon", "on"},
+                                        {"node-uuid", SimGroup::node_uuid},
+                                        {"shd-max-threads", "1"}});
       std::vector<bool> is_at_risk;
       SimGroup::gate(*daemon, 2).on_bytes = [&](std::string_view fop, auto, std::uint64_t size) {
         if (fop == Write::name) is_at_risk.push_back(size > 1024);
@@ -82,8 +95,8 @@ TEST_F(HealOrderTest, HealsFilesWithoutAMarginFirst) {
       };
       settle();
       ASSERT_EQ(is_at_risk.size(), 24u);
-      // Four heals run at a time, so their writes may mix with those of the next four.
-      EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 8, true), 4);
+      // Eight heals run at a time, so their writes may mix with those of the next four.
+      EXPECT_EQ(std::count(is_at_risk.begin(), is_at_risk.begin() + 12, true), 4);
       EXPECT_TRUE(index_of(group.path(0)).empty());
       daemon->stop();
     }));
