@@ -2,11 +2,10 @@
 // It never leaves the client. See docs/internals/client-restart.md.
 #pragma once
 
-#include <algorithm>
 #include <array>
+#include <map>
 #include <memory>
 #include <string_view>
-#include <vector>
 
 #include "core/fops.h"
 #include "protocol/keys.h"
@@ -60,20 +59,20 @@ class Losses {
   using Token = std::shared_ptr<const Gfid>;
 
   Token add(const Gfid& file) {
-    std::erase_if(files_, [](const auto& one) { return one.expired(); });
-    Token token = std::make_shared<const Gfid>(file);
-    files_.emplace_back(token);
-    return token;
-  }
-  bool contains(const Gfid& file) const {
-    return std::ranges::any_of(files_, [&](const auto& one) {
-      const Token token = one.lock();
-      return token && *token == file;
+    const auto place = files_->try_emplace(file).first;
+    ++place->second;
+    return Token(&place->first, [files = files_, place](const Gfid*) {
+      if (--place->second == 0) files->erase(place);
     });
   }
+  bool contains(const Gfid& file) const { return files_->contains(file); }
+  std::size_t size() const { return files_->size(); }
 
  private:
-  std::vector<std::weak_ptr<const Gfid>> files_;
+  using TokenCounts = std::map<Gfid, std::size_t>;
+
+  /// A token can outlive this object.
+  const std::shared_ptr<TokenCounts> files_ = std::make_shared<TokenCounts>();
 };
 
 }  // namespace ashlar::unwritten

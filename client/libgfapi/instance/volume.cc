@@ -160,25 +160,31 @@ Result<Void> Volume::switch_to(Graph& next) {
 }
 
 void Volume::closed(glfs_fd& file) {
-  files_.erase(&file);
-  if (!file.fd || (file.fd->flags() & O_PATH) || !held_leases.has(file.fd->gfid())) return;
-  const auto is_same = [&](const glfs_fd* other) { return other->fd->gfid() == file.fd->gfid(); };
-  if (std::ranges::none_of(files_, is_same)) held_leases.forget(file.fd->gfid());
+  if (files_.erase(&file) == 0) return;
+  const Gfid& gfid = file.fd->gfid();
+  open_objects_.extract(gfid);
+  if (!(file.fd->flags() & O_PATH) && !open_objects_.contains(gfid)) held_leases.forget(gfid);
 }
 
 void Volume::move_files(Graph& from, Graph& next) {
   constexpr std::size_t at_once = 64;
+  // A file may be closed meanwhile, and another may be opened at its address.
+  const auto is_left = [&](const glfs_fd* file) {
+    return files_.contains(file) && &file->fd->inode()->table() != &next.inodes();
+  };
   for (;;) {
     // A call that is still in flight may open another file, so repeat until none is left.
     std::vector<glfs_fd*> left;
-    for (glfs_fd* file : files_)
-      if (&file->fd->inode()->table() != &next.inodes() && left.size() < at_once)
-        left.push_back(file);
+    std::ranges::copy_if(files_, std::back_inserter(left), is_left);
     if (left.empty()) return;
-    parallel(left, [&](glfs_fd* file) {
-      if (files_.contains(file)) move_file(from, next, *file);  // it may have been closed
-      return true;
-    });
+    for (std::span rest(left); !rest.empty();) {
+      const std::span batch = rest.first(std::min(rest.size(), at_once));
+      rest = rest.subspan(batch.size());
+      parallel(batch, [&](glfs_fd* file) {
+        if (is_left(file)) move_file(from, next, *file);
+        return true;
+      });
+    }
   }
 }
 
@@ -251,6 +257,7 @@ bool Volume::reopen_all() {
 
 void Volume::opened(glfs_fd& file, Graph& graph) {
   files_.insert(&file);
+  open_objects_.insert(file.fd->gfid());
   if (&graph != use_->graph) move_file(graph, *use_->graph, file);
 }
 
@@ -275,6 +282,7 @@ void Volume::adopt(const std::vector<glfs_fd*>& files) {
     }
     file->fd = *std::move(fd);
     files_.insert(file);
+    open_objects_.insert(gfid);
   }
 }
 
@@ -342,6 +350,7 @@ Result<Void> Volume::take_down() {
     file->close();
   }
   files_.clear();
+  open_objects_.clear();
   paused_listings.close_fds();
   const Result<Void> synced = use_ ? front::sync_volume(graph(), sync_errors, log_) : Void{};
   follower_.stop();

@@ -142,6 +142,7 @@ class Volume {
   const LkOwner lock_owner_;
   std::set<Fiber*> request_fibers_;
   Files files_;
+  std::multiset<Gfid> open_objects_;  ///< The gfid of each of `files_`.
   std::unordered_map<Gfid, front::LockRecords, GfidHash> locks_;
   bool is_reopening_ = false;
   Nursery reopening_;

@@ -29,7 +29,6 @@ class HeldLeases {
   }
   /// The last close of a file ends its leases.
   void forget(const Gfid& file) { owners_.erase(file); }
-  bool has(const Gfid& file) const { return owners_.contains(file); }
 
   /// Waits for another owner's lease on the file that `op` reads or changes. Suspends.
   /// errors  again: an open with O_NONBLOCK would have to wait

@@ -7,6 +7,7 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -239,6 +240,7 @@ class Bridge {
 
   std::vector<std::unique_ptr<Handle>> handles_;
   std::vector<std::uint64_t> free_handles_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> node_handles_;  ///< The ids of node and handle.
   fuse_session* session_ = nullptr;
   Graph* next_graph_ = nullptr;  ///< The graph that owns inodes_.
   std::string mount_point_;

@@ -378,6 +378,7 @@ Handle& Bridge::add_handle(std::uint64_t node, FdPtr fd, bool is_dir, Graph& gra
 }
 
 void Bridge::count_open(Handle& handle) {
+  node_handles_.emplace(handle.node, handle.id);
   handle.is_readable = (handle.fd->flags() & O_ACCMODE) != O_WRONLY;
   if (Node* opened = nodes_.find(handle.node)) {
     ++opened->open_handles;
@@ -415,10 +416,12 @@ void Bridge::drop_locks_of(const Handle& handle) {
 const Handle* Bridge::find_handle_of(std::uint64_t id, std::optional<int> flags) const {
   const Node* node = nodes_.find(id);
   if (!node || node->open_handles == 0) return nullptr;
-  const auto found = std::ranges::find_if(handles_, [&](const std::unique_ptr<Handle>& one) {
-    return one && one->node == id && (!flags || can_serve(one->fd->flags(), *flags));
-  });
-  return found == handles_.end() ? nullptr : found->get();
+  for (auto at = node_handles_.lower_bound({id, 0}); at != node_handles_.end() && at->first == id;
+       ++at) {
+    const Handle& handle = *handles_[at->second - 1];
+    if (!flags || can_serve(handle.fd->flags(), *flags)) return &handle;
+  }
+  return nullptr;
 }
 
 void Bridge::drop_handle(std::uint64_t id) {
@@ -430,6 +433,7 @@ void Bridge::drop_handle(std::uint64_t id) {
   }
   drop_locks_of(*handle);  // the kernel sends no unlock for those of an open file description
   recorder_.handle_dropped(id);
+  node_handles_.erase({handle->node, id});
   // Remove it from the table first, because destroying the fd's slots runs translator code.
   std::unique_ptr<Handle> gone = std::move(handles_[id - 1]);
   free_handles_.push_back(id);

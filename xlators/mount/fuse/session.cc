@@ -337,6 +337,7 @@ void Bridge::close() {
   listings_.close();
   handles_.clear();
   free_handles_.clear();
+  node_handles_.clear();
   if (graph_) {
     const std::lock_guard turn(graph_change_);
     (void)front::sync_volume(*graph_->graph, sync_errors_, log_);  // only the log is left to tell

@@ -16,6 +16,7 @@
 #include <optional>
 #include <unordered_set>
 
+#include "core/runtime/invariant.h"
 #include "core/runtime/reached.h"
 #include "core/xlator.h"
 #include "protocol/cluster/locations.h"
@@ -189,10 +190,10 @@ class WriteBehind final : public EveryFopXlator<WriteBehind>,
   Options options_;
   Policy policy_;
   std::size_t attribute_readers_ = 0;
-  std::size_t active_fibers_ = 0;  // fibers started by spawn()
-  std::uint64_t ended_ = 0;        // writes that have completed
-  bool may_sync_early_ = false;    // according to the reply to the last write
-  std::unordered_set<WriteQueue*> queues_;
+  std::size_t active_fibers_ = 0;           // fibers started by spawn()
+  std::uint64_t ended_ = 0;                 // writes that have completed
+  bool may_sync_early_ = false;             // according to the reply to the last write
+  std::unordered_set<WriteQueue*> queues_;  // those that are not empty
   Condition idle_;
   unwritten::Losses losses_;
   std::map<Gfid, Error> unsynced_losses_;  ///< Of the files in `losses_`, until the next fsync.
@@ -231,8 +232,10 @@ Result<Void> WriteBehind::wait_written(const InodePtr& inode) {
 
 std::vector<InodePtr> WriteBehind::unwritten_files() const {
   std::vector<InodePtr> pending;
-  for (const WriteQueue* queue : queues_)
-    if (!queue->empty()) pending.emplace_back(&queue->inode());
+  for (const WriteQueue* queue : queues_) {
+    invariant(!queue->empty(), "a lock request visits only files with unwritten data");
+    pending.emplace_back(&queue->inode());
+  }
   // An order by addresses would keep the simulator from replaying a history.
   std::ranges::sort(pending, {}, [](const InodePtr& inode) { return inode->gfid(); });
   return pending;
@@ -272,7 +275,9 @@ void WriteBehind::data_lost(Fd& fd, std::int32_t pid, const Error& cause) {
   const Error error = unwritten::as_loss(cause);
   std::optional<Loss>& loss = fd.slots().get_or_make<FdState>(index()).loss;
   if (!loss || loss->has_failed_write) loss = Loss{error, pid, losses_.add(fd.gfid())};
-  std::erase_if(unsynced_losses_, [this](const auto& one) { return !losses_.contains(one.first); });
+  if (unsynced_losses_.size() >= 2 * losses_.size())
+    std::erase_if(unsynced_losses_,
+                  [this](const auto& one) { return !losses_.contains(one.first); });
   unsynced_losses_.insert_or_assign(fd.gfid(), error);
 }
 
@@ -545,7 +550,7 @@ void WriteBehind::catch_up() {
   Wake wake = idle_.wait_until(
       is_idle, lane().now() + (options_.is_superseded ? reconnect_time : retry_time));
   while (wake == Wake::timed_out) {
-    for (WriteQueue* queue : queues_) queue->give_up_failed();
+    for (const InodePtr& inode : unwritten_files()) find_queue(inode)->give_up_failed();
     wake = idle_.wait_until(is_idle, lane().now() + pause);
   }
   if (wake != Wake::signaled)
@@ -557,6 +562,7 @@ void WriteBehind::dump(StateDump& out) const {
   out.value("aggregate_size", policy_.aggregate_size);
   out.value("window_size", policy_.window);
   out.value("in_flight", active_fibers_);
+  out.value("unwritten_files", queues_.size());
 }
 
 }  // namespace ashlar::write_behind

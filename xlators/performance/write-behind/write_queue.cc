@@ -48,6 +48,7 @@ Range WriteQueue::order_range(const Write& op) const {
 }
 
 void WriteQueue::add(const Call& call, const Write& op) {
+  if (empty()) outlet_.register_queue(*this);
   const bool lingers = should_linger(op);
   is_sync_disturbed_ |= syncs_ > 0;
   unwritten_ += op.data.size();
@@ -346,6 +347,7 @@ void WriteQueue::finish(Chunks::iterator chunk) {
   in_flight_bytes_ -= chunk->op.data.size();
   last_end_ = outlet_.count_ended();
   in_flight_.erase(chunk);
+  if (empty()) outlet_.unregister_queue(*this);
   dispatch();
   changed_.notify_all();
 }

@@ -46,6 +46,7 @@ class Outlet {
   virtual std::uint64_t count_ended() = 0;
   /// Acknowledged data that process `pid` wrote through `fd` is discarded because of `error`.
   virtual void data_lost(Fd& fd, std::int32_t pid, const Error& error) = 0;
+  /// A queue is registered exactly while it is not empty.
   virtual void register_queue(WriteQueue& queue) = 0;
   virtual void unregister_queue(WriteQueue& queue) = 0;
   virtual Lane& queue_lane() const = 0;
@@ -73,9 +74,7 @@ class Outlet {
 class WriteQueue final : public Slot {
  public:
   WriteQueue(Outlet& outlet, const Policy& policy, Inode& inode)
-      : outlet_(outlet), policy_(policy), inode_(inode) {
-    outlet_.register_queue(*this);
-  }
+      : outlet_(outlet), policy_(policy), inode_(inode) {}
   ~WriteQueue() override { outlet_.unregister_queue(*this); }
 
   /// The file.

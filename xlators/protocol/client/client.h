@@ -15,6 +15,7 @@
 #include "rpc/tls/options.h"
 #include "xlators/protocol/client/checkpoint_watch.h"
 #include "xlators/protocol/client/count_exchange.h"
+#include "xlators/protocol/client/fd_registry.h"
 #include "xlators/protocol/client/lag.h"
 #include "xlators/protocol/client/lock_delegations.h"
 #include "xlators/protocol/client/options.h"
@@ -165,8 +166,8 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   void forget_numbers();
   void await_missing_files(const ConnectionPtr& connection, std::vector<RemoteFdPtr> files,
                            Nanos pause_max);
-  /// The open fds of the file. cost  a pass over all fds
-  std::vector<RemoteFdPtr> fds_of(const Gfid& gfid) const;
+  /// The open fds of the file that may have locks.
+  std::vector<RemoteFdPtr> lockers_of(const Gfid& gfid) const;
   /// Sends a lock that a program holds already, or an unlock, with the key `reason`. Suspends.
   Result<Lk::Reply> resend_lock(Connection& connection, const RemoteFd& fd,
                                 const HeldLocks::Held& lock, KeyName reason);
@@ -175,7 +176,6 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   RemoteInode& remote(Inode& inode) { return inode.slots().get_or_make<RemoteInode>(index()); }
   ledger::Account& account(Inode& inode) const { return ledger::account_of(inode, *this); }
   void record_lock_request(const Fd& fd);
-  bool has_locks() const;
   void lose_locks(RemoteFd& fd);
   void hold_writes_for_locks();
   bool may_have_locks(const Fd& fd) const {
@@ -238,7 +238,7 @@ class ProtocolClient final : public EveryFopXlator<ProtocolClient>,
   std::unique_ptr<RpcClient> rpc_;
   /// The connection on which fd numbers are valid: set from SETVOLUME until the connection is lost.
   ConnectionPtr session_;
-  std::vector<std::weak_ptr<RemoteFd>> remote_fds_;
+  FdRegistry remote_fds_;
   LockDelegations lock_delegations_{*this};
   LagWatch lag_{*this};
   UnsyncedChanges unsynced_{*this};

@@ -532,11 +532,10 @@ void ProtocolClient::dump(StateDump& out) const {
   const bool is_connected = rpc_ && rpc_->connection();
   out.value("connected", is_connected ? 1 : 0);
   out.value("connections-made", connection_count_);
-  const auto open = std::ranges::count_if(remote_fds_, [](const auto& weak) {
-    const RemoteFdPtr fd = weak.lock();
-    return fd && fd->number != glfs4::no_fd;
-  });
+  const auto open = std::ranges::count_if(
+      remote_fds_.all(), [](const RemoteFdPtr& fd) { return fd->number != glfs4::no_fd; });
   out.value("open-fds", open);
+  out.value("fds-visited", remote_fds_.visits());
   out.value("requests-sent", request_count_);
   out.value("left-behind", lag_.is_left() ? 1 : 0);
   out.value("lock-delegations", lock_delegations_.size());

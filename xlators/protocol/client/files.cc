@@ -73,14 +73,12 @@ void ProtocolClient::release(RemoteFd& fd, bool ends_delegation) {
 }
 
 void ProtocolClient::forget_numbers() {
-  std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
-  for (const auto& weak : remote_fds_)
-    if (const RemoteFdPtr fd = weak.lock()) {
-      fd->number = glfs4::no_fd;
-      fd->is_reopened = true;
-      fd->local_reader.reset();
-      fd->ask_after = Nanos(0);
-    }
+  for (const RemoteFdPtr& fd : remote_fds_.all()) {
+    fd->number = glfs4::no_fd;
+    fd->is_reopened = true;
+    fd->local_reader.reset();
+    fd->ask_after = Nanos(0);
+  }
 }
 
 /// Reopens the fd if it is not open on the current connection. May suspend.
@@ -176,15 +174,7 @@ void ProtocolClient::record_lock_request(const Fd& fd) {
   remote(*fd.inode()).was_locked = true;
   LockGuard::of(inodes()).watch(this, [this] {
     const bool is_connected = rpc_ && rpc_->connection() && rpc_->connection()->is_open();
-    return lock_probes_ > 0 || (!is_redundant_ && !is_connected && has_locks());
-  });
-}
-
-/// cost  a pass over all fds
-bool ProtocolClient::has_locks() const {
-  return std::ranges::any_of(remote_fds_, [](const auto& weak) {
-    const RemoteFdPtr fd = weak.lock();
-    return fd && !fd->is_bad && !fd->is_closed && !fd->locks.empty();
+    return lock_probes_ > 0 || (!is_redundant_ && !is_connected && remote_fds_.has_locks());
   });
 }
 
@@ -201,7 +191,8 @@ void ProtocolClient::hold_writes_for_locks() {
   if (guard == nullptr) return;
   guard->brick_connected(lane());
   for (ProtocolClient* other : all_bricks()) {
-    if (other == this || !other->session_ || other->nursery_.is_closing() || !other->has_locks())
+    if (other == this || !other->session_ || other->nursery_.is_closing() ||
+        !other->remote_fds_.has_locks())
       continue;
     ++other->lock_probes_;
     other->nursery_.spawn([other, connection = other->session_] {
@@ -216,10 +207,8 @@ void ProtocolClient::hold_writes_for_locks() {
 
 /// Reopens all files after a handshake, before any other request is sent. Suspends.
 void ProtocolClient::reopen_all(const ConnectionPtr& connection) {
-  std::vector<RemoteFdPtr> open;
-  for (const auto& weak : remote_fds_)
-    if (RemoteFdPtr fd = weak.lock(); fd && !fd->is_bad && !fd->is_closed)
-      open.push_back(std::move(fd));
+  std::vector<RemoteFdPtr> open = remote_fds_.all();
+  std::erase_if(open, [](const RemoteFdPtr& fd) { return fd->is_bad || fd->is_closed; });
   Semaphore slots(reopens_max);
   Nursery nursery;
   for (const RemoteFdPtr& fd : open) {
@@ -257,11 +246,9 @@ void ProtocolClient::await_missing_files(const ConnectionPtr& connection,
   }
 }
 
-std::vector<RemoteFdPtr> ProtocolClient::fds_of(const Gfid& gfid) const {
-  std::vector<RemoteFdPtr> fds;
-  for (const auto& weak : remote_fds_)
-    if (RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid && !fd->is_closed)
-      fds.push_back(std::move(fd));
+std::vector<RemoteFdPtr> ProtocolClient::lockers_of(const Gfid& gfid) const {
+  std::vector<RemoteFdPtr> fds = remote_fds_.lockers_of(gfid);
+  std::erase_if(fds, [](const RemoteFdPtr& fd) { return fd->is_closed; });
   return fds;
 }
 
@@ -272,15 +259,14 @@ void ProtocolClient::record_lock(const Call& call, const Lk& op,
   RemoteFd* known = remote(*op.fd);
   if (!known) return;
   if (op.xdata.contains(lock_keys::keep)) known->has_kept_locks = true;
-  known->locks.record(call.lk_owner, call.pid, op.flock, op.xdata.get_int(keys::lock_mode) == 1,
-                      receipt);
+  remote_fds_.add_locker(*known).record(call.lk_owner, call.pid, op.flock,
+                                        op.xdata.get_int(keys::lock_mode) == 1, receipt);
 }
 
 /// Removes a range from the owner's locks on all fds of the file.
 void ProtocolClient::drop_locks(const Gfid& gfid, const LkOwner& owner, const Flock& range) {
-  for (const auto& weak : remote_fds_)
-    if (const RemoteFdPtr fd = weak.lock(); fd && fd->gfid == gfid)
-      fd->locks.record(owner, 0, {.type = Flock::unlock, .start = range.start, .len = range.len});
+  for (const RemoteFdPtr& fd : remote_fds_.lockers_of(gfid))
+    fd->locks.record(owner, 0, {.type = Flock::unlock, .start = range.start, .len = range.len});
 }
 
 }  // namespace ashlar::client

@@ -561,8 +561,7 @@ Result<Void> ProtocolClient::finish(const ConnectionPtr& connection, Call& call,
 
 FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, std::int32_t flags,
                               bool is_dir, std::int32_t pid, std::int64_t number) {
-  auto remote = std::make_shared<RemoteFd>();
-  remote->gfid = inode->gfid();
+  auto remote = remote_fds_.make(inode->gfid());
   remote->is_dir = is_dir;
   remote->pid = pid;
   if (const auto* known = ledger::find_account(*inode, *this))
@@ -570,9 +569,6 @@ FdPtr ProtocolClient::make_fd(const ConnectionPtr& connection, InodePtr inode, s
   remote->flags = flags & ~(O_CREAT | O_EXCL | O_TRUNC);
   // The connection may have been lost between the reply and now.
   if (connection == session_ && connection->is_open()) remote->number = number;
-  if (remote_fds_.size() >= 64 && remote_fds_.size() == remote_fds_.capacity())
-    std::erase_if(remote_fds_, [](const auto& weak) { return weak.expired(); });
-  remote_fds_.push_back(remote);
   FdPtr fd(new Fd(std::move(inode), flags, pid));
   const auto close = [this](RemoteFd& gone) { lock_delegations_.close(gone); };
   fd->slots().put(index(), std::make_unique<RemoteFdSlot>(std::move(remote), close));

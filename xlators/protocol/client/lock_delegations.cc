@@ -158,7 +158,7 @@ std::optional<Result<Lk::Reply>> LockDelegations::answer(const LockDelegation& h
     if (!fd.locks.empty()) reply.flock.type = Flock::read;
     return reply;
   }
-  const std::vector<RemoteFdPtr> fds = client_.fds_of(fd.gfid);
+  const std::vector<RemoteFdPtr> fds = client_.lockers_of(fd.gfid);
   const auto is_rival = [&](const HeldLocks::Held& lock) {
     return !(lock.owner == call.lk_owner) &&
            (lock.range.type == Flock::write || op.flock.type == Flock::write);
@@ -205,7 +205,7 @@ std::optional<std::int64_t> LockDelegations::digest_for_delegation(const Call& c
   if (!own || !own->has_offer || !op.xdata.contains(lock_keys::shortcuts) ||
       !is_ordinary_lock(op) || call.deadline != never || under_way_.contains(own->gfid))
     return std::nullopt;
-  const std::vector<RemoteFdPtr> fds = client_.fds_of(own->gfid);
+  const std::vector<RemoteFdPtr> fds = client_.lockers_of(own->gfid);
   if (count_locks(fds) >= delegated_locks_max) return std::nullopt;
   lock_delegation::Digest digest;
   for (const RemoteFdPtr& fd : fds) {
@@ -302,7 +302,7 @@ Result<Void> LockDelegations::hand_back(const LockDelegation& held) {
   if (!held.connection->is_open()) return client_.raise(Errno::notconn);
   const Shield shield;
   std::vector<std::pair<RemoteFdPtr, HeldLocks::Held>> locks;
-  for (const RemoteFdPtr& fd : client_.fds_of(held.fd->gfid))
+  for (const RemoteFdPtr& fd : client_.lockers_of(held.fd->gfid))
     for (const HeldLocks::Held& lock : fd->locks.all()) locks.emplace_back(fd, lock);
   if (!locks.empty()) reached("a client returns a lock delegation while locks are held");
   const auto send = [&](const auto& one) -> Result<Void> {
@@ -332,7 +332,7 @@ void LockDelegations::close(RemoteFd& fd) {
   const LockDelegationPtr held = found != by_file_.end() ? found->second : nullptr;
   if (held && held->fd.get() == &fd) {
     if (!held->may_grant(client_.lane()) || fd.stays_open ||
-        count_locks(client_.fds_of(fd.gfid)) > 0)
+        count_locks(client_.lockers_of(fd.gfid)) > 0)
       return held->recall();  // hold_until_due() calls this function again
     end_delegation(*held);
   }

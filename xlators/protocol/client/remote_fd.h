@@ -33,6 +33,7 @@ struct RemoteInode final : Slot {
 /// suspends while using it must hold a reference.
 struct RemoteFd {
   Gfid gfid;
+  std::uint64_t serial = 0;  ///< Its key in FdRegistry.
   bool is_dir = false;
   std::int32_t flags = 0;  ///< As opened, without those that create or truncate.
   std::int32_t pid = 0;    ///< Of the caller that opened it.
@@ -46,7 +47,7 @@ struct RemoteFd {
   /// Both apply since the fd's last sync. A brick reports a failed write-back to each open fd, but
   /// does not recognize one that was reopened.
   bool has_other_sync_failed = false, is_reopened = false;
-  HeldLocks locks;
+  HeldLocks locks;              ///< Add to them only through FdRegistry::add_locker().
   LockGuard::Holders lost_by;   ///< Set once a brick without redundancy has lost them.
   bool has_kept_locks = false;  ///< They were requested with lock_keys::keep.
   bool stays_open = false;      ///< On the brick, until the connection ends; see LockProbe.

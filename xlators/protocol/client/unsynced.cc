@@ -63,7 +63,8 @@ void UnsyncedChanges::record_sync_error(const Fsync& op, Error& error) {
   client_.account(*op.fd->inode()).record_failed_write_back();
   RemoteFd* const own = client_.remote(*op.fd);
   if (own == nullptr || !own->has_other_sync_failed)
-    for (const RemoteFdPtr& fd : client_.fds_of(op.fd->gfid())) fd->has_other_sync_failed = true;
+    for (const RemoteFdPtr& fd : client_.remote_fds_.of_file(op.fd->gfid()))
+      fd->has_other_sync_failed = true;
   if (own != nullptr) own->has_other_sync_failed = own->is_reopened = false;
 }
 

@@ -281,8 +281,11 @@ class VolumeTest : public testing::Test {
   }
   /// A number in the statedump of a client's cache.
   static std::uint64_t counter(const App& app, const std::string& name) {
+    return dumped(app, "v-delegations", name);
+  }
+  static std::uint64_t dumped(const App& app, const std::string& xlator, const std::string& name) {
     StateDump dump;
-    app.graph().find("v-delegations")->dump(dump);
+    app.graph().find(xlator)->dump(dump);
     return std::stoull(dump.text().substr(dump.text().find("\n" + name + "=") + name.size() + 2));
   }
 
