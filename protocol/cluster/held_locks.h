@@ -79,13 +79,19 @@ inline void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Floc
                               bool is_mandatory, std::optional<std::int64_t> receipt) {
   const Range changed = range_of(lock);
   if (changed.first < 0 || changed.last < changed.first) return;
-  std::vector<Held> kept;
-  for (const Held& held : held_) {
+  const auto is_replaced = [&](const Held& held) {
     const Range old = range_of(held.range);
-    if (!(held.owner == owner) || old.last < changed.first || changed.last < old.first) {
+    return old.first <= changed.last && changed.first <= old.last && held.owner == owner;
+  };
+  // The locks before the first replaced one are not copied. Usually those are all.
+  const auto first = std::ranges::find_if(held_, is_replaced);
+  std::vector<Held> kept;
+  for (const Held& held : std::ranges::subrange(first, held_.end())) {
+    if (!is_replaced(held)) {
       kept.push_back(held);
       continue;
     }
+    const Range old = range_of(held.range);
     if (old.first < changed.first) kept.push_back(with_range(held, {old.first, changed.first - 1}));
     if (changed.last < old.last) kept.push_back(with_range(held, {changed.last + 1, old.last}));
   }
@@ -96,7 +102,8 @@ inline void HeldLocks::record(const LkOwner& owner, std::int32_t pid, const Floc
                                .is_mandatory = is_mandatory,
                                .receipt = receipt},
                               changed));
-  held_ = std::move(kept);
+  held_.erase(first, held_.end());
+  held_.append_range(kept);
 }
 
 inline void HeldLocks::renew(const Held& reclaimed, std::optional<std::int64_t> receipt) {

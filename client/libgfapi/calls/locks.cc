@@ -100,6 +100,8 @@ Result<Void> lock_range(Request& request, const glfs_fd& file, int command, stru
     lock = front::to_posix(reply.flock);
     return Void{};
   }
+  if (const front::LockRecords* held = request.volume().locks_of(gfid))
+    TRY_VOID(held->check_room_for(front::LockRecord::of(range, 0)));
   const auto record = [&] { request.volume().record_lock(range, file, gfid, is_mandatory); };
   const bool waits = command == F_SETLKW || command == F_SETLKW64;
   if (waits && range.type != Flock::unlock) {

@@ -3,8 +3,16 @@
 
 #include <algorithm>
 #include <limits>
+#include <string>
 
 namespace ashlar::front {
+namespace {
+
+bool is_replaced_by(const LockRecord& old, const LockRecord& lock) {
+  return old.start <= lock.end && lock.start <= old.end && old.owner == lock.owner;
+}
+
+}  // namespace
 
 LockRecord LockRecord::of(const Flock& lock, std::uint64_t handle, bool is_mandatory) {
   constexpr std::int64_t last_byte = std::numeric_limits<std::int64_t>::max();
@@ -24,11 +32,23 @@ LockRecord LockRecord::of(const Flock& lock, std::uint64_t handle, bool is_manda
           .is_mandatory = is_mandatory};
 }
 
+Result<Void> LockRecords::check_room_for(const LockRecord& lock, std::size_t limit) const {
+  constexpr std::size_t added_max = 2;
+  if (records_.size() + added_max <= limit) return Void{};
+  LockRecords after = *this;
+  after.set(lock);
+  if (after.records_.size() <= std::max(limit, records_.size())) return Void{};
+  return fail(Errno::nolck, "client",
+              "a client may hold at most " + std::to_string(limit) + " locks on one file");
+}
+
 void LockRecords::set(const LockRecord& lock) {
+  // The records before the first replaced one are not copied. Usually those are all.
+  const auto first = std::ranges::find_if(
+      records_, [&](const LockRecord& old) { return is_replaced_by(old, lock); });
   std::vector<LockRecord> kept;
-  kept.reserve(records_.size() + 2);
-  for (const LockRecord& old : records_) {
-    if (old.owner != lock.owner || old.end < lock.start || lock.end < old.start) {
+  for (const LockRecord& old : std::ranges::subrange(first, records_.end())) {
+    if (!is_replaced_by(old, lock)) {
       kept.push_back(old);
       continue;
     }
@@ -42,7 +62,8 @@ void LockRecords::set(const LockRecord& lock) {
     }
   }
   if (lock.type != Flock::unlock) kept.push_back(lock);
-  records_ = std::move(kept);
+  records_.erase(first, records_.end());
+  records_.append_range(kept);
 }
 
 void LockRecords::drop_owner(const LkOwner& owner) {

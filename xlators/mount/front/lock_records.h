@@ -29,6 +29,12 @@ struct LockRecord {
 /// ones.
 class LockRecords {
  public:
+  /// Each request costs time in proportion to the file's locks, in the client and on the bricks.
+  static constexpr std::size_t records_max = 10'000;
+
+  /// Precedes a request that sets or releases a lock. A release adds a lock if it splits one.
+  /// errors  nolck: the request would add a lock beyond `limit`
+  Result<Void> check_room_for(const LockRecord& lock, std::size_t limit = records_max) const;
   /// Records a granted lock. Flock::unlock removes the range.
   void set(const LockRecord& lock);
   void drop_owner(const LkOwner& owner);

@@ -240,7 +240,10 @@ Result<Void> set_lock(Request& request, fuse_ino_t id, const fuse_file_info& inf
                       bool wait) {
   request.set_lock_owner(info.lock_owner);
   lock.lk_owner = request.call().lk_owner;
-  if (Node* node = request.bridge().nodes_.find(id)) node->was_locked = true;
+  if (Node* node = request.bridge().nodes_.find(id)) {
+    if (node->locks) TRY_VOID(node->locks->check_room_for(front::LockRecord::of(lock, info.fh)));
+    node->was_locked = true;
+  }
   const Result<Void> changed = change_lock(request, id, info, lock, wait);
   request.bridge().shared_mappings_.update(request.graph(), id);
   TRY_VOID(changed);
