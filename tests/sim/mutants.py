@@ -61,6 +61,7 @@ PROGRAMS = {
     "write-delegation-tests": (VOLUMES_TEST, "--gtest_filter=WriteDelegationTest.*"),
     "rename-tests": (VOLUMES_TEST, "--gtest_fail_fast logged_rename_test.cc name_locks_test.cc outdated_graph_test.cc "
                                    "full_disks_test.cc atomic_names_test.cc name_doubt_test.cc"),
+    "shared-sync-tests": (VOLUMES_TEST, "--gtest_filter=*SharedSyncsTest.*"),
     "commit-tests": (VOLUMES_TEST, "--gtest_filter=*ACommitStays*"),
     "known-answer-tests": (VOLUMES_TEST, "--gtest_filter=KnownAnswersTest.*"),
     "write-behind-tests": ("tests/unit/xlators_test", "--gtest_filter=WriteBehindTest.*"),

@@ -8,7 +8,7 @@ cluster_common_sources = files(
   'heal/lost_names.cc', 'lagging_children.cc', 'heal/index_reader.cc',
   'names/name_agreement.cc', 'names/name_attempt.cc', 'names/record_removal.cc',
   'recovery/name_recovery.cc', 'recovery/name_survey.cc', 'recovery/reference_brick.cc', 'recovery/repeat_renames.cc',
-  'recovery/changed_names.cc',
+  'recovery/changed_names.cc', 'names/shared_syncs.cc',
 )
 cluster_common_lib = static_library('cluster_common', cluster_common_sources,
   dependencies: rpc_dep, cpp_args: xlator_cpp_args + simulated_args, override_options: simulated)

@@ -8,6 +8,7 @@
 #include "xlators/cluster/common/lagging_children.h"
 #include "xlators/cluster/common/lock/set_locks.h"
 #include "xlators/cluster/common/names/name_attempt.h"
+#include "xlators/cluster/common/names/shared_syncs.h"
 #include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/disperse/group_commit.h"
@@ -256,6 +257,7 @@ class Disperse final : public EveryFopXlator<Disperse>,
       {.is_quorum = [this](ChildSet children) { return group_.is_enough(children); },
        .blame_others = std::bind_front(&Disperse::blame_for_name_change, this)}};
   cluster::PartialOpens partial_opens_{group_, nursery_};
+  cluster::SharedSyncs shared_syncs_{group_};
   LaggingChildren lagging_{
       group_,
       nursery_,

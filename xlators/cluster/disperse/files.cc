@@ -24,6 +24,45 @@ std::int32_t flags_on_bricks(std::int32_t flags) {
   return flags;
 }
 
+/// A brick that cannot sync is behind from then on.
+/// is_complete  as in SharedSyncs::Send
+/// cost  1 round trip; up to 3 more when a brick fails or is down. Suspends.
+Result<Fsyncdir::Reply> sync_directory(Group& group, EagerLocks& locks, Call& call,
+                                       const Fsyncdir& op, bool& is_complete) {
+  Fsyncdir full{.fd = op.fd};
+  if (op.xdata.contains(whole_commit::key)) full.xdata.set_int(whole_commit::key, 1);
+  Shield shield;
+  Answers<Fsyncdir> answers = group.wind_all(group.up(), call, full);
+  if (whole_commit::is_confirmed_by_all(answers)) return Fsyncdir::Reply{.xdata = full.xdata};
+  is_complete = succeeded(answers) == group.all();
+  if (is_complete) return Fsyncdir::Reply{};
+  const InodePtr directory = full.fd->inode();
+  group.log_disk_errors("a sync", directory->gfid(), answers);
+  Result<HeldLockPtr> acquired = locks.acquire(directory, {}, call, false);
+  if (!acquired) {
+    if (is_gone(acquired.error()) && group.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
+    return std::unexpected(std::move(acquired.error()));
+  }
+  const LockRef held(locks, *std::move(acquired));
+  for (;;) {
+    const ChildSet members = held->members(), done = succeeded(answers) & members;
+    if (!group.is_quorum(done)) {
+      if (!with_disk_error(answers).empty()) held->leave_in_doubt(ChangeType::entry);
+      return std::unexpected(group.relevant_error(answers));
+    }
+    if (done != members) {
+      TRY_VOID(held->confirm(done, ChangeType::entry));
+    } else {
+      if (directory_sync::is_internal(*full.fd)) return Fsyncdir::Reply{};
+      const Result<bool> has_new_version = held->exclude_unsynced_attributes();
+      const bool is_removed = !has_new_version && has_new_version.error() == Errno::stale;
+      if (is_removed || has_new_version == false) return Fsyncdir::Reply{};
+      TRY_VOID(has_new_version);
+    }
+    answers = group.wind_all(held->members(), call, full);  // for the new version
+  }
+}
+
 }  // namespace
 
 // --- Opening ------------------------------------------------------------------------------------
@@ -164,41 +203,11 @@ Result<Fsync::Reply> Disperse::sync_and_unlock(Call& call, const Fsync& op, Held
   return reply;
 }
 
-/// A brick that cannot sync is behind from then on.
-/// cost  1 round trip; up to 3 more when a brick fails or is down. Suspends.
 Result<Fsyncdir::Reply> Disperse::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
-  Fsyncdir full{.fd = op.fd};
-  if (op.xdata.contains(whole_commit::key)) full.xdata.set_int(whole_commit::key, 1);
-  Shield shield;
-  Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, full);
-  if (whole_commit::is_confirmed_by_all(answers)) return Fsyncdir::Reply{.xdata = full.xdata};
-  if (succeeded(answers) == group_.all()) return Fsyncdir::Reply{};
-  const InodePtr directory = full.fd->inode();
-  group_.log_disk_errors("a sync", directory->gfid(), answers);
-  Result<HeldLockPtr> acquired = locks_.acquire(directory, {}, call, false);
-  if (!acquired) {
-    if (is_gone(acquired.error()) && group_.is_enough(succeeded(answers))) return Fsyncdir::Reply{};
-    return std::unexpected(std::move(acquired.error()));
-  }
-  const LockRef held(locks_, *std::move(acquired));
-  for (;;) {
-    const ChildSet members = held->members(), done = succeeded(answers) & members;
-    if (!group_.is_quorum(done)) {
-      if (!with_disk_error(answers).empty()) held->leave_in_doubt(ChangeType::entry);
-      return std::unexpected(group_.relevant_error(answers));
-    }
-    if (done != members) {
-      TRY_VOID(held->confirm(done, ChangeType::entry));
-    } else {
-      if (directory_sync::is_internal(*full.fd)) return Fsyncdir::Reply{};
-      const Result<bool> has_new_version = held->exclude_unsynced_attributes();
-      const bool is_removed = !has_new_version && has_new_version.error() == Errno::stale;
-      if (is_removed || has_new_version == false) return Fsyncdir::Reply{};
-      TRY_VOID(has_new_version);
-    }
-    answers = group_.wind_all(held->members(), call, full);  // for the new version
-  }
+  return shared_syncs_.sync(call, op, [&](bool& is_complete) {
+    return sync_directory(group_, locks_, call, op, is_complete);
+  });
 }
 
 // --- Volume-wide fops ----------------------------------------------------------------------------

@@ -12,6 +12,7 @@
 #include "xlators/cluster/common/hedged_reads.h"
 #include "xlators/cluster/common/lagging_children.h"
 #include "xlators/cluster/common/lock/set_locks.h"
+#include "xlators/cluster/common/names/shared_syncs.h"
 #include "xlators/cluster/common/partial_opens.h"
 #include "xlators/cluster/common/state_event.h"
 #include "xlators/cluster/replicate/heal/healer.h"
@@ -293,6 +294,7 @@ class Replicate final : public EveryFopXlator<Replicate>,
          report_unreadable(call, file);
        }}};
   cluster::PartialOpens partial_opens_{group_, nursery_};
+  cluster::SharedSyncs shared_syncs_{group_};
   LaggingChildren lagging_{
       group_,
       nursery_,

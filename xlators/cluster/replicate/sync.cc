@@ -33,6 +33,47 @@ ChildSet blame_unsynced(Group& group, const InodePtr& directory, ChildSet done, 
   return succeeded(group.wind_all(done, call, op));
 }
 
+/// A child that misses the sync is blamed; one whose disk fails, for all names of the directory.
+/// is_complete  as in SharedSyncs::Send
+/// cost  1 round trip; 1 more while a child is down, and 2 more when one fails. Suspends.
+Result<Fsyncdir::Reply> sync_directory(Group& group, GoodReplicas& replicas, ChildSet& pending_heal,
+                                       Call& call, const Fsyncdir& op, bool& is_complete) {
+  const FdPtr keep = op.fd;
+  const InodePtr& directory = keep->inode();
+  std::lock_guard turn(replicas.state(*directory).syncs().turn);
+  TRY_VOID(replicas.distrust_unverified(ChangeType::entry, call, directory));
+  record_sinks(group, replicas, call, directory);
+  Answers<Fsyncdir> answers = group.wind_all(group.up(), call, op);
+  ChildSet done = succeeded(answers);
+  is_complete = done == group.all();
+  const auto is_enough = [&] { return !done.empty() && group.quorum().is_met(done); };
+  if (const ChildSet losers = with_disk_error(answers); !losers.empty()) {
+    if (is_enough()) done &= blame_unless_last(group, replicas, directory, losers);
+    pending_heal |= done;
+    if (!is_enough())
+      record_failed_sync(group, replicas, directory, losers, answers[losers.front()]->error());
+  }
+  TRY_VOID(take_sync_error(group, *keep));
+  if (!is_enough()) return std::unexpected(shortfall(group, answers));
+  // If only sinks have synced the names, heal may remove them after a power loss of the source.
+  if (done != group.all()) {
+    TRY(const ChildSet good, replicas.good_for(ChangeType::entry, call, directory));
+    if ((good & done).empty()) return std::unexpected(shortfall(group, answers));
+  }
+  if (const ChildSet absent = group.all() - done - with_disk_error(answers); !absent.empty()) {
+    const ChildSet synced = std::exchange(done, blame_unsynced(group, directory, done, absent));
+    pending_heal |= done;
+    if (!(absent & group.up()).empty()) replicas.forget(*directory);
+    // If an rmdir has overtaken the sync, no directory is left that could hold the blame.
+    if (!is_enough() && !replicas.is_gone(call, directory)) return group.raise(Errno::notconn);
+    group.complete_sync(*keep);
+    done = synced;
+  }
+  if (!whole_commit::is_confirmed_by_all(answers))
+    (*answers[done.front()])->xdata.erase(whole_commit::key);
+  return std::move(**answers[done.front()]);
+}
+
 }  // namespace
 
 /// No lock is needed while all children take part, none is blamed, and no change is under way.
@@ -97,43 +138,11 @@ bool Replicate::may_sync_unlocked(const Call& call, const InodePtr& inode) {
          !locks_.is_locked(*inode, ChangeType::data);
 }
 
-/// A child that misses the sync is blamed; one whose disk fails, for all names of the directory.
-/// cost  1 round trip; 1 more while a child is down, and 2 more when one fails. Suspends.
 Result<Fsyncdir::Reply> Replicate::fop(Call& call, Fsyncdir& op) {
   if (!op.fd) return raise(Errno::badf);
-  const FdPtr keep = op.fd;
-  const InodePtr& directory = keep->inode();
-  std::lock_guard turn(replicas_.state(*directory).syncs().turn);
-  TRY_VOID(replicas_.distrust_unverified(ChangeType::entry, call, directory));
-  record_sinks(group_, replicas_, call, directory);
-  Answers<Fsyncdir> answers = group_.wind_all(group_.up(), call, op);
-  ChildSet done = succeeded(answers);
-  const auto is_enough = [&] { return !done.empty() && group_.quorum().is_met(done); };
-  if (const ChildSet losers = with_disk_error(answers); !losers.empty()) {
-    if (is_enough()) done &= blame_unless_last(group_, replicas_, directory, losers);
-    pending_heal_ |= done;
-    if (!is_enough())
-      record_failed_sync(group_, replicas_, directory, losers, answers[losers.front()]->error());
-  }
-  TRY_VOID(take_sync_error(group_, *keep));
-  if (!is_enough()) return std::unexpected(shortfall(group_, answers));
-  // If only sinks have synced the names, heal may remove them after a power loss of the source.
-  if (done != group_.all()) {
-    TRY(const ChildSet good, replicas_.good_for(ChangeType::entry, call, directory));
-    if ((good & done).empty()) return std::unexpected(shortfall(group_, answers));
-  }
-  if (const ChildSet absent = group_.all() - done - with_disk_error(answers); !absent.empty()) {
-    const ChildSet synced = std::exchange(done, blame_unsynced(group_, directory, done, absent));
-    pending_heal_ |= done;
-    if (!(absent & group_.up()).empty()) replicas_.forget(*directory);
-    // If an rmdir has overtaken the sync, no directory is left that could hold the blame.
-    if (!is_enough() && !replicas_.is_gone(call, directory)) return raise(Errno::notconn);
-    group_.complete_sync(*keep);
-    done = synced;
-  }
-  if (!whole_commit::is_confirmed_by_all(answers))
-    (*answers[done.front()])->xdata.erase(whole_commit::key);
-  return std::move(**answers[done.front()]);
+  return shared_syncs_.sync(call, op, [&](bool& is_complete) {
+    return sync_directory(group_, replicas_, pending_heal_, call, op, is_complete);
+  });
 }
 
 }  // namespace ashlar::replicate
