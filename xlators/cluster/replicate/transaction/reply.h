@@ -23,6 +23,9 @@ ReplySources Transaction<F>::reply_sources(const Answers<F>& answers, ChildSet g
   if (!stat || !stat->is_valid() || !stat->is_regular()) return {good, good};
   if constexpr (NewEntryOrPut<F>)
     if (is_new_object(op_, *stat)) return {good, good};
+  if constexpr (std::same_as<F, Unlink>)
+    if (const ChildSet full = good - group_.arbiters(); have_same_removed_file(answers, full))
+      return {full, full};
   const ChildSet unblamed = DataChange<F> ? good & this->good() : good;
   return sources_for_file(group_, replicas_, call_, *stat, modes_in(answers), good, unblamed);
 }

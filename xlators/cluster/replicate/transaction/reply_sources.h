@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <tuple>
 #include <utility>
 
 #include "core/reply_attributes.h"
@@ -29,6 +30,19 @@ ReplyModes modes_in(const A& answers) {
     if (const Iatt* stat = attributes_in(reply)) modes[child].second = stat->mode;
   }
   return modes;
+}
+
+/// Whether it does not matter which of these children's replies to an unlink is passed on. Of a
+/// deleted file, distribute uses only the mode, and shard only the size.
+inline bool have_same_removed_file(const Answers<Unlink>& answers, ChildSet children) {
+  const auto shown = [&](std::size_t child) {
+    const Iatt* const found = attributes_in(**answers[child]);
+    const Iatt file = found != nullptr ? *found : Iatt{};
+    const Iatt kept = file.nlink > 0 ? file : Iatt{};
+    return std::tuple(file.gfid, file.mode, file.size, kept.nlink, kept.uid, kept.gid, kept.mtime,
+                      kept.ctime);
+  };
+  return !children.empty() && most_alike(children, shown) == children;
 }
 
 /// Distribute recognizes a migration by the mode in a reply. The migrator may have missed a replica
