@@ -23,7 +23,10 @@ namespace ashlar::delegation {
 /// The time for which a brick honors a client's delegations after a RENEW.
 inline constexpr Nanos lease_time = std::chrono::seconds(4);
 /// Larger directories are not delegated.
-inline constexpr std::size_t entries_max = 16384;
+inline constexpr std::size_t entries_max = 131072;
+/// A client asks for a larger directory only while a program lists it. Clients and bricks of
+/// release 0.5.0 have this as their only limit.
+inline constexpr std::size_t unlisted_entries_max = 16384;
 
 /// The operation of the IPC fop that is a RENEW, and the lease type of the RECALL_LEASE callback
 /// that asks for one.

@@ -12,10 +12,14 @@ def fresh_statedump(volume, pid):
     return volume.statedump(pid)
 
 
+def sum_in(dump: str, name: str) -> int:
+    """The sum of a counter over the translators in a statedump."""
+    return sum(map(int, re.findall(rf"^{name}=(\d+)$", dump, re.M)))
+
+
 def counter(mount, name):
     """The sum of a counter over the translators of the mount's client."""
-    dump = fresh_statedump(Volume(mount.node, "", mount.path), mount.client_pid())
-    return sum(map(int, re.findall(rf"^{name}=(\d+)$", dump, re.M)))
+    return sum_in(fresh_statedump(Volume(mount.node, "", mount.path), mount.client_pid()), name)
 
 
 class RequestCounts:
@@ -27,8 +31,7 @@ class RequestCounts:
 
     def _read(self):
         dump = fresh_statedump(self._volume, self._pid)
-        names = "requests_received", "requests-sent"
-        return [sum(map(int, re.findall(rf"^{name}=(\d+)$", dump, re.M))) for name in names]
+        return [sum_in(dump, name) for name in ("requests_received", "requests-sent")]
 
     def __enter__(self):
         self._before = self._read()

@@ -442,7 +442,8 @@ Result<Inspector::Findings> BrickDelegations::find_coverage(const Call& call, co
   delegation.directory = object_key(new_gfid.value_or(op.loc.gfid()));
   if (!table_.cover(delegation, {delegation.directory}, false))
     return raise(Errno::again, "another client uses the directory");
-  const auto limit = static_cast<std::size_t>(op.xdata.get_int(limit_key).value_or(entries_max));
+  const auto limit =
+      static_cast<std::size_t>(op.xdata.get_int(limit_key).value_or(unlisted_entries_max));
   if (!new_gfid) return inspector_.inspect(call.client, sender, op.loc.inode, limit, accepts_heal);
   return Inspector::Findings{.parent = op.loc.gfid(),
                              .name = std::string(op.xdata.get_text(new_name_key).value_or("")),

@@ -200,7 +200,7 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
   }
   Opendir open{.loc = Loc::of(directory)};
   TRY(const Opendir::Reply opened, self_.next(call, open));
-  const bool has_low_limit = limit < entries_max;
+  const bool has_low_limit = limit < unlisted_entries_max;
   if (has_low_limit) TRY_VOID(check_size(call, opened.fd, limit));
   for (std::uint64_t offset = 0;;) {
     TRY(const Readdir::Reply page, read_page(self_, call, opened.fd, offset, reads_counters));
@@ -215,7 +215,8 @@ Result<Inspector::Findings> Inspector::inspect(const ClientPtr& client, HolderId
       add_to_hash(findings.report, directory->gfid(), entry.name, entry.stat.gfid);
     }
     if (page.at_end || page.entries.empty()) break;
-    if (offset == 0 && !has_low_limit) TRY_VOID(check_size(call, opened.fd, entries_max));
+    if (offset == 0 && !has_low_limit)
+      TRY_VOID(check_size(call, opened.fd, std::min(limit, entries_max)));
     offset = page.entries.back().d_off;
   }
   TRY_VOID(find_name(call, directory, findings));

@@ -239,7 +239,7 @@ void Table::cover_entry(HolderId holder, const Gfid& directory, const Gfid& obje
     if (delegation.directory != key) return false;
     Delegation* own = find(holder, delegation.id);
     // The keys of removed entries stay, so a busy directory outgrows the limit now and then.
-    return own && (own->coverage->keys.size() >= 4 * entries_max ||
+    return own && (own->coverage->keys.size() >= entries_max + unlisted_entries_max ||
                    !cover(*own, {object_key(object)}, false));
   });
 }

@@ -21,13 +21,12 @@ constexpr std::size_t name_bytes_max = 255;
 /// Samba asks a directory for the entry whose name differs from this one only in case.
 constexpr std::string_view real_filename_prefix = "glusterfs.get_real_filename:";
 
-}  // namespace
-
-bool permits(const Call& call, const Object& object, std::uint32_t rights) {
+/// As permits(), with other attributes than the object's cached ones.
+bool permits_with(const Iatt& stat, const Call& call, const Object& object, std::uint32_t rights) {
   if (call.uid == 0 || rights == 0 || caller_flags::has(call, caller_flags::acls_checked))
     return true;
-  if (!object.stat.is_valid() || object.xattr_state != Object::Xattrs::cached) return false;
-  acl::Permissions permissions(object.stat);
+  if (!stat.is_valid() || object.xattr_state != Object::Xattrs::cached) return false;
+  acl::Permissions permissions(stat);
   if (const auto bytes = object.xattrs.get_bytes(keys::acl_access)) {
     Result<Acl> parsed = Acl::parse(*bytes);
     if (!parsed) return false;
@@ -36,6 +35,22 @@ bool permits(const Call& call, const Object& object, std::uint32_t rights) {
   if (caller_flags::has(call, caller_flags::modes_checked) && !permissions.has_extended_acl())
     return true;
   return permissions.permits(call, rights);
+}
+
+/// The attributes that decide on an open. They are not valid if they are unknown.
+Iatt attributes_for_open(const Object& file, const Gfid& gfid) {
+  if (!file.linked) return file.stat;
+  Iatt stat{.gfid = gfid, .mode = file.linked->mode};
+  stat.uid = file.linked->uid;
+  stat.gid = file.linked->gid;
+  stat.size = file.linked->size;
+  return stat;
+}
+
+}  // namespace
+
+bool permits(const Call& call, const Object& object, std::uint32_t rights) {
+  return permits_with(object.stat, call, object, rights);
 }
 
 bool is_ordinary_name(const Loc& loc) {
@@ -167,14 +182,22 @@ Answers::Answer<Getxattr> Answers::real_filename(const Call& call, const Gfid& g
 Answers::Answer<Open> Answers::answer(const Call& call, const Open& op) {
   constexpr std::int32_t to_execute = 0x20;  // the kernel's FMODE_EXEC
   if ((op.flags & (O_ACCMODE | O_TRUNC | O_DIRECT)) != O_RDONLY) return {};
-  const Object* file =
-      permitted(call, op.loc.gfid(), op.flags & to_execute ? acl::execute : acl::read);
-  if (!file || !file->stat.is_regular() || file->stat.size > file_bytes_max ||
-      file->parent.is_null())
+  const Gfid gfid = op.loc.gfid();
+  const auto known_file = [&]() -> const Object* {
+    const Object* const found = cache_.object(gfid);
+    if (!found || !found->linked) return cache_.stable_object(gfid);
+    return cache_.activity.is_changing(object_key(gfid)) ? nullptr : found;
+  };
+  fetcher_.fetch_attributes(gfid);
+  const Object* file = known_file() && directories_.leases().use() ? known_file() : nullptr;
+  if (!file || file->parent.is_null()) return {};
+  const Iatt stat = attributes_for_open(*file, gfid);
+  if (!stat.is_regular() || stat.size > file_bytes_max ||
+      !permits_with(stat, call, *file, op.flags & to_execute ? acl::execute : acl::read))
     return {};
   // No lookup has been cacheable, so the file may have no good copy.
   if (file->xattr_state == Object::Xattrs::unknown) return {};
-  if ((op.flags & O_NOATIME) != 0 && call.uid != 0 && call.uid != file->stat.uid) return {};
+  if ((op.flags & O_NOATIME) != 0 && call.uid != 0 && call.uid != stat.uid) return {};
   return Open::Reply{.fd = opens_.open_file(op.loc.inode, op.flags, call.pid, file->parent)};
 }
 
@@ -217,7 +240,7 @@ Answers::Answer<Opendir> Answers::answer(const Call& call, const Opendir& op) {
 /// request  the xdata of the READDIRP
 std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid, const Dict& request) {
   constexpr std::size_t bare_max = 2;
-  directories_.acquire(gfid);
+  directories_.acquire_for_listing(gfid);
   for (bool is_fresh = false;; is_fresh = true) {
     Directory* directory = cache_.complete_directory(gfid);
     if (directory)
@@ -228,7 +251,7 @@ std::shared_ptr<const Listing> Answers::begin_listing(const Gfid& gfid, const Di
     for (const auto& [name, entry] : directory->names) {
       const Object& object = *cache_.object(entry);
       if (!object.stat.is_valid())
-        ++(object.has_links ? uncacheable : unknown);
+        ++(object.linked ? uncacheable : unknown);
       else if (!knows_requested_xattrs(request, object))
         ++(object.xattr_state == Object::Xattrs::unknown ? unknown : uncacheable);
     }

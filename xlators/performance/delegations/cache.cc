@@ -27,6 +27,11 @@ std::size_t Cache::entry_capacity() const {
   return capacity_ / 4 / (object_cost + name_cost("a typical name"));
 }
 
+/// After the end of a large directory, the names exceed their share until others are dropped too.
+std::uint64_t Cache::content_capacity() const {
+  return capacity_ - std::clamp(metadata_bytes_, metadata_capacity(), capacity_ / 4 * 3);
+}
+
 // --- Directories --------------------------------------------------------------------------------
 
 Directory* Cache::directory(const Gfid& gfid) {
@@ -45,7 +50,7 @@ Directory* Cache::by_id(Id id) {
 }
 
 Directory* Cache::surplus() {
-  return metadata_bytes_ > capacity_ / 4 && !used_.empty() ? used_.front() : nullptr;
+  return metadata_bytes_ > metadata_capacity() && !used_.empty() ? used_.front() : nullptr;
 }
 
 Directory& Cache::add_directory(const Gfid& gfid, Nanos expires) {
@@ -70,6 +75,7 @@ void Cache::remove_directory(Directory& directory) {
   while (!directory.names.empty()) erase_name(directory, directory.names.begin()->first);
   const Gfid gfid = directory.gfid;
   if (directory.state != Directory::State::requested) uncover(gfid);
+  if (directory.is_large) --large_count_;
   used_.erase(directory.place);
   by_id_.erase(directory.id);
   directories_.erase(gfid);
@@ -158,6 +164,10 @@ void Cache::set_entries(Directory& directory, const std::vector<DirEntry>& entri
   directory.listing = changed.empty() ? std::move(listing) : nullptr;
   directory.next_file = directory.next_link = 0;
   directory.state = Directory::State::complete;
+  if (entries.size() > ordinary_entries_max() && !std::exchange(directory.is_large, true)) {
+    ++large_count_;
+    trim_contents();
+  }
 }
 
 void Cache::set_inspected(const Directory& directory) {
@@ -207,8 +217,11 @@ Object* Cache::fillable(const Gfid& gfid, Tick sent) {
 }
 
 void Cache::set_stat(Object& object, const Iatt& stat) {
-  object.has_links = !stat.is_dir() && stat.nlink != 1;
-  object.stat = object.has_links ? Iatt{} : stat;
+  object.linked.reset();
+  if (!stat.is_dir() && stat.nlink != 1)
+    object.linked =
+        LinkedFile{.mode = stat.mode, .uid = stat.uid, .gid = stat.gid, .size = stat.size};
+  object.stat = object.linked ? Iatt{} : stat;
   if (object.content && stat.is_regular() && object.content->bytes.size() != stat.size)
     forget_content(object);
 }

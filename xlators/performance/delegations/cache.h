@@ -35,6 +35,13 @@ struct XattrListing {
   Dict xattrs;
 };
 
+/// What an open needs to know of a file with several links. Each change of it touches the file's
+/// gfid, whichever name it uses.
+struct LinkedFile {
+  std::uint32_t mode = 0, uid = 0, gid = 0;
+  std::uint64_t size = 0;
+};
+
 /// A file or directory that at least one delegation covers.
 struct Object {
   enum class Xattrs : std::uint8_t { unknown, cached, too_large };
@@ -42,12 +49,12 @@ struct Object {
   /// Not valid if it is unknown. It stays unknown for a file with several links, because the
   /// removal of a link elsewhere recalls nothing.
   Iatt stat;
+  std::optional<LinkedFile> linked;  ///< Set in place of `stat` for such a file.
   std::uint32_t type = 0;
   Xattrs xattr_state = Xattrs::unknown;
   /// Meaningful while the xattrs are cached.
   xattr_listing::Uncached uncached_xattrs = xattr_listing::Uncached::any;
   bool has_stored_times = false;  ///< The bricks have the mdata xattr.
-  bool has_links = false;
   bool is_fetching = false;
   Dict xattrs;  ///< Those for which is_cached_xattr() holds.
   std::unique_ptr<XattrListing> xattr_listing;
@@ -87,6 +94,7 @@ struct Directory {
   State state = State::requested;
   bool is_new = false;  ///< It was requested together with its mkdir.
   bool is_write = false;
+  bool is_large = false;  ///< A listing has had more than Cache::ordinary_entries_max() entries.
   bool has_predicted_size = false;
   bool is_busy = false;  ///< An ACQUIRE or a listing is under way.
   Tick requested_at = 0, granted_at = 0;
@@ -111,11 +119,15 @@ class Cache {
  public:
   Activity activity;
 
-  /// Names and attributes may use a quarter of it, and contents the rest.
+  /// Names and attributes may use a quarter of it, or three quarters while a large directory is
+  /// cached. Contents may use the rest.
   void set_capacity(std::uint64_t bytes);
-  /// The number of entries that fit.
+  /// The number of entries that fit into a quarter.
   std::size_t entry_capacity() const;
-  std::uint64_t content_capacity() const { return capacity_ - capacity_ / 4; }
+  /// The most entries that a directory should have, and that a large one should have.
+  std::size_t ordinary_entries_max() const { return entry_capacity() / 2; }
+  std::size_t large_entries_max() const { return entry_capacity() * 5 / 2; }
+  std::uint64_t content_capacity() const;
   std::uint64_t unread_bytes() const { return unread_bytes_; }
 
   // Directories
@@ -177,6 +189,7 @@ class Cache {
   Object& set_name(Directory& directory, const std::string& name, const Iatt& object);
   void erase_name(Directory& directory, std::string_view name);
   void count_xattr_bytes(Object& object, const Dict& xattrs);
+  std::uint64_t metadata_capacity() const { return capacity_ / 4 * (large_count_ > 0 ? 3 : 1); }
   void trim_contents();
 
   std::unordered_map<Gfid, Object, GfidHash> objects_;
@@ -185,6 +198,7 @@ class Cache {
   std::list<Directory*> used_;  ///< Least recently used first, as in contents_.
   std::list<Gfid> contents_;
   Id last_id_ = 0;
+  std::size_t large_count_ = 0;  ///< Of directories with `is_large`.
   std::uint64_t capacity_ = 0, metadata_bytes_ = 0, content_bytes_ = 0, unread_bytes_ = 0;
 };
 

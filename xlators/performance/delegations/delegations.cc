@@ -96,6 +96,8 @@ class ClientDelegations final : public EveryFopXlator<ClientDelegations>,
       if (directories_.mode() == Mode::write && !call.is_internal() && target_inode(op))
         if (auto answer = local_changes_.apply(call, op)) return *std::move(answer);
     if (is_change(op)) return change(call, op);
+    if constexpr (AnyOf<F, Readdir, Readdirp>)
+      if (op.fd && !call.is_internal()) directories_.record_listing(op.fd->gfid());
     if constexpr (Answerable<F>) {
       if (is_plain(call, op) && directories_.mode() != Mode::off) {
         if (auto answer = answers_.answer(call, op)) {

@@ -86,9 +86,25 @@ void Directories::Pause::extend(Nanos now) {
   until = now + length;
 }
 
-void Directories::pause(const Gfid& gfid) {
-  history_of(gfid).read.extend(self_.lane().now());
+void Directories::pause(const Gfid& gfid, Pause History::* kind) {
+  (history_of(gfid).*kind).extend(self_.lane().now());
   forget_misses(gfid);
+}
+
+/// A program may examine the entries for some time after it has read their names.
+bool Directories::is_being_listed(const Gfid& gfid) const {
+  constexpr Nanos listing_time = std::chrono::minutes(1);
+  const auto history = histories_.find(gfid);
+  return history != histories_.end() &&
+         history->second.listed_at > self_.lane().now() - listing_time;
+}
+
+std::size_t Directories::size_limit(const Gfid& gfid) const {
+  const Directory* const held = cache_.complete_directory(gfid);
+  const bool is_held_large = held && (held->is_large || held->names.size() > unlisted_entries_max);
+  return is_held_large || is_being_listed(gfid)
+             ? std::min(entries_max, cache_.large_entries_max())
+             : std::min(unlisted_entries_max, cache_.ordinary_entries_max());
 }
 
 void Directories::forget_misses(const Gfid& gfid) {
@@ -113,7 +129,10 @@ bool Directories::may_acquire(const Gfid& gfid) const {
   if (mode_ == Mode::off || cache_.directory(gfid) || !leases_.are_possible()) return false;
   if (recycle::is_bin(gfid)) return false;  // features/recycle changes it below this cache
   const auto history = histories_.find(gfid);
-  return history == histories_.end() || history->second.read.until <= self_.lane().now();
+  if (history == histories_.end()) return true;
+  const Nanos now = self_.lane().now();
+  return history->second.read.until <= now &&
+         (history->second.unlisted.until <= now || is_being_listed(gfid));
 }
 
 /// Returns whether the client has had many misses within a second. Every brick gets a request for a
@@ -212,10 +231,13 @@ bool Directories::request(Id id, const Gfid& gfid, std::size_t limit, bool is_wr
                           std::optional<Fetcher::Pages>* listed) {
   Lease op{.loc = Loc::of(self_.inodes().intern(gfid, S_IFDIR))};
   op.xdata.set_uint(id_key, id);
-  op.xdata.set_uint(limit_key, std::min({limit, entries_max, cache_.entry_capacity() / 2}));
+  const std::size_t total_max = size_limit(gfid);
+  op.xdata.set_uint(limit_key, std::min(limit, total_max));
   if (is_write) op.xdata.set_int(write_key, 1);
   const auto read = [&] {
-    *listed = fetcher_.read_pages(gfid, op.xdata, [&] { return leases_.is_refused(id); });
+    listed->reset();  // an earlier attempt may have the turn for long listings
+    *listed =
+        fetcher_.read_pages(gfid, total_max, op.xdata, [&] { return leases_.is_refused(id); });
   };
   const bool is_granted = listed ? leases_.acquire_attached(id, read) : leases_.acquire(op);
   ++(is_granted ? grants_ : refusals_);
@@ -228,7 +250,8 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
     Directory* directory = &add(gfid);
     directory->is_busy = true;
     const Id id = directory->id;
-    const bool is_limited = limit < entries_max;
+    const bool is_listed = is_being_listed(gfid);
+    const std::size_t total_max = size_limit(gfid);
     std::optional<Fetcher::Pages> listed;
     const auto ask = [&](bool is_write) { return request(id, gfid, limit, is_write, &listed); };
     const bool is_write = wants_write(gfid) && ask(true);
@@ -238,17 +261,30 @@ void Directories::acquire(const Gfid& gfid, std::size_t limit) {
     directory = cache_.by_id(id);
     if (directory) directory->is_write = is_write;
     if (directory && is_granted) cache_.granted(*directory);
-    if (directory && !(is_granted && list(id, std::move(listed))) && cache_.by_id(id)) {
+    if (directory && !(is_granted && list(id, total_max, std::move(listed))) && cache_.by_id(id)) {
       drop(gfid);
-      if (!is_limited) pause(gfid);
+      if (limit >= total_max) pause(gfid, is_listed ? &History::read : &History::unlisted);
     } else if (directory = cache_.by_id(id); directory) {
       cache_.set_inspected(*directory);
       forget_misses(gfid);
     }
-    set_idle(id);
-    trim();
+    end_listing(id, gfid);
   }
   wait_until_idle(gfid);
+}
+
+void Directories::acquire_for_listing(const Gfid& gfid) {
+  wait_until_idle(gfid);
+  acquire(gfid);
+}
+
+/// Long names or xattrs can make a directory too large for the cache. To fetch it again and again
+/// would also evict all others.
+void Directories::end_listing(Id id, const Gfid& gfid) {
+  set_idle(id);
+  const bool was_held = cache_.by_id(id) != nullptr;
+  trim();
+  if (was_held && !cache_.by_id(id)) pause(gfid);
 }
 
 void Directories::upgrade(const Gfid& gfid) {
@@ -263,13 +299,13 @@ void Directories::upgrade(const Gfid& gfid) {
 
 /// A few changes do not repay the listing of a large directory.
 void Directories::acquire_for_writing(const Gfid& gfid) {
-  constexpr std::size_t unlisted_entries_max = 1024;
+  constexpr std::size_t limit = 1024;
   constexpr Nanos series_gap = std::chrono::seconds(1);
   const Nanos now = self_.lane().now();
   if (std::exchange(last_change_, now) > now - series_gap) writing_until_ = now + 5 * series_gap;
   const Directory* directory = cache_.complete_directory(gfid);
   if ((directory && directory->is_write) || gfid.is_null() || !wants_write(gfid)) return;
-  acquire(gfid, unlisted_entries_max);
+  acquire(gfid, limit);
   upgrade(gfid);
 }
 
@@ -282,7 +318,7 @@ void Directories::wait_until_idle(const Gfid& gfid) {
 
 /// listed  the listing that has carried the ACQUIRE. The cache did not follow this client's changes
 ///         of names meanwhile, so the directory is listed again if there were any.
-bool Directories::list(Id id, std::optional<Fetcher::Pages> listed) {
+bool Directories::list(Id id, std::size_t limit, std::optional<Fetcher::Pages> listed) {
   Directory* directory = cache_.by_id(id);
   const Gfid gfid = directory->gfid;
   directory->changed_names.emplace();
@@ -293,7 +329,7 @@ bool Directories::list(Id id, std::optional<Fetcher::Pages> listed) {
   }
   Nursery beside;
   beside.spawn([&] { fetcher_.fetch_attributes(gfid); });
-  if (!listed) listed = fetcher_.read_pages(gfid);
+  if (!listed) listed = fetcher_.read_pages(gfid, limit);
   const Tick sent = listed->sent;
   Result<std::vector<DirEntry>> entries = fetcher_.complete(gfid, *std::move(listed));
   beside.join();
@@ -309,12 +345,11 @@ void Directories::list_again(const Gfid& gfid) {
   Directory* directory = cache_.complete_directory(gfid);
   if (!directory || std::exchange(directory->is_busy, true)) return;
   const Id id = directory->id;
-  if (!list(id) && cache_.by_id(id)) {
+  if (!list(id, size_limit(gfid)) && cache_.by_id(id)) {
     drop(gfid);
     pause(gfid);
   }
-  set_idle(id);
-  trim();
+  end_listing(id, gfid);
 }
 
 /// A program that creates one directory after another is going to fill them. If it does not, the

@@ -34,8 +34,15 @@ class Directories {
   void set_sends_upcalls(bool sends_upcalls);
 
   /// Acquires and lists the directory, unless that is done or was refused recently. Suspends.
-  /// cost  that of the Fetcher's listing
+  /// limit  the most entries on one brick; above unlisted_entries_max it counts only while a
+  ///        program lists the directory
+  /// cost   that of the Fetcher's listing
   void acquire(const Gfid& gfid, std::size_t limit = entries_max);
+  /// As acquire(), for a program that begins a listing. An attempt that is under way may have a
+  /// lower limit, so it is awaited first.
+  void acquire_for_listing(const Gfid& gfid);
+  /// A program reads entries of the directory.
+  void record_listing(const Gfid& gfid) { history_of(gfid).listed_at = self_.lane().now(); }
   /// Whether acquire() would send anything.
   bool may_acquire(const Gfid& gfid) const;
   /// Precedes a change that could be logged. From the second change of a series on, it acquires the
@@ -94,6 +101,8 @@ class Directories {
     std::uint32_t misses = 0;
     bool has_tried_short_listing = false;
     Pause read, write;
+    Pause unlisted;  ///< Does not apply while a program lists the directory.
+    Nanos listed_at = Nanos::min();
     Gfid parent;
     /// Set while the directory is empty, if this client has created it.
     enum class New : std::uint8_t { no, delegated, not_delegated } is_new = New::no;
@@ -101,7 +110,10 @@ class Directories {
   static constexpr std::uint32_t empty_allowed_min = 8, empty_allowed_max = 1024;
 
   History& history_of(const Gfid& gfid);
-  void pause(const Gfid& gfid);
+  bool is_being_listed(const Gfid& gfid) const;
+  void pause(const Gfid& gfid, Pause History::* kind = &History::read);
+  /// The size up to which the directory may be cached now.
+  std::size_t size_limit(const Gfid& gfid) const;
   void forget_misses(const Gfid& gfid);
   bool count_miss_of_client();
   void begin_short_listing(const Gfid& gfid);
@@ -113,7 +125,8 @@ class Directories {
   void wait_until_idle(const Gfid& gfid);
   void forget_predicted_sizes();
   Directory& add(const Gfid& gfid);
-  bool list(Id id, std::optional<Fetcher::Pages> listed = {});
+  bool list(Id id, std::size_t limit, std::optional<Fetcher::Pages> listed = {});
+  void end_listing(Id id, const Gfid& gfid);
   void set_idle(Id id);
   bool recalled(Id id, bool is_contended);
   void drop_expired();

@@ -58,7 +58,7 @@ Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
     cache_.set_stat(*object, reply.stat);
     cache_.set_xattrs(*object, reply.xdata);
     const auto content = reply.xdata.get_bytes(keys::content);
-    if (content && content->size() == reply.stat.size && !object->content && !object->has_links)
+    if (content && content->size() == reply.stat.size && !object->content && !object->linked)
       cache_.set_content(*object, reply.stat.gfid, std::string(*content));
   }
   return reply;
@@ -66,7 +66,7 @@ Result<Lookup::Reply> Fetcher::look_up(Call& call, Lookup& op) {
 
 void Fetcher::fetch_attributes(const Gfid& gfid) {
   const Object* object = cache_.object(gfid);
-  if (!object || object->has_links || cache_.activity.is_changing(object_key(gfid))) return;
+  if (!object || object->linked || cache_.activity.is_changing(object_key(gfid))) return;
   if (has_attributes(object)) return;
   Call call = caller_flags::for_housekeeping();
   Lookup op = lookup_for_cache(Loc::of(self_.inodes().intern(gfid, object->type)));
@@ -162,8 +162,8 @@ Result<Void> Fetcher::complete_entries(const InodePtr& directory, std::vector<Di
   return Void{};
 }
 
-Result<Void> Fetcher::append_pages(const Readdirp& first, const std::function<bool()>& is_refused,
-                                   Pages& pages) {
+Result<Void> Fetcher::append_pages(const Readdirp& first, std::size_t limit,
+                                   const std::function<bool()>& is_refused, Pages& pages) {
   Call call = caller_flags::for_housekeeping();
   std::vector<DirEntry>& entries = *pages.entries;
   for (bool at_end = false; !at_end;) {
@@ -175,12 +175,14 @@ Result<Void> Fetcher::append_pages(const Readdirp& first, const std::function<bo
       pages.directory = std::move(found);
     at_end = page.at_end || page.entries.empty();
     std::ranges::move(page.entries, std::back_inserter(entries));
-    if (entries.size() > entries_max) return fail(Errno::again, {}, "it has too many entries");
+    if (entries.size() > limit) return fail(Errno::again, {}, "it has too many entries");
+    if (entries.size() > unlisted_entries_max && !pages.turn)
+      pages.turn = std::unique_lock(long_listing_);
   }
   return Void{};
 }
 
-Fetcher::Pages Fetcher::read_pages(const Gfid& directory, const Dict& acquire,
+Fetcher::Pages Fetcher::read_pages(const Gfid& directory, std::size_t limit, const Dict& acquire,
                                    const std::function<bool()>& is_refused) {
   Result<Void> outcome = log_.wait_for(directory);
   Pages pages{.sent = cache_.activity.now(), .entries = std::vector<DirEntry>(), .directory = {}};
@@ -192,9 +194,11 @@ Fetcher::Pages Fetcher::read_pages(const Gfid& directory, const Dict& acquire,
   attached::Request request{.acquire = acquire, .lookup = {}};
   if (!acquire.empty() && !has_attributes(cache_.object(directory))) request_xattrs(request.lookup);
   request.add_to(read.xdata);
-  if (outcome) outcome = append_pages(read, is_refused, pages);
-  if (!outcome) pages.entries = std::unexpected(std::move(outcome).error());
-  return pages;
+  if (outcome) outcome = append_pages(read, limit, is_refused, pages);
+  if (outcome) return pages;
+  return {.sent = pages.sent,
+          .entries = std::unexpected(std::move(outcome).error()),
+          .directory = std::move(pages.directory)};
 }
 
 Result<std::vector<DirEntry>> Fetcher::complete(const Gfid& directory, Pages pages) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -37,11 +38,14 @@ class Fetcher {
     Result<std::vector<DirEntry>> entries;
     /// The attributes and xattrs of the directory itself, if they came with the listing.
     std::optional<Lookup::Reply> directory;
+    /// Only one long listing is in memory at a time, because the cache's size does not cover it.
+    std::unique_lock<Mutex> turn = {};
   };
+  /// limit       the most entries that the caller accepts
   /// acquire     the keys of an ACQUIRE that is attached to the listing
   /// is_refused  ends such a listing early
   /// cost        1 round trip for each page
-  Pages read_pages(const Gfid& directory, const Dict& acquire = {},
+  Pages read_pages(const Gfid& directory, std::size_t limit, const Dict& acquire = {},
                    const std::function<bool()>& is_refused = {});
   /// Returns the entries, each with its gfid.
   /// errors  again: a name is listed twice · those of the pages and of the child
@@ -49,8 +53,8 @@ class Fetcher {
   Result<std::vector<DirEntry>> complete(const Gfid& directory, Pages pages);
 
  private:
-  Result<Void> append_pages(const Readdirp& first, const std::function<bool()>& is_refused,
-                            Pages& pages);
+  Result<Void> append_pages(const Readdirp& first, std::size_t limit,
+                            const std::function<bool()>& is_refused, Pages& pages);
   Result<Void> complete_entries(const InodePtr& directory, std::vector<DirEntry>& entries);
   Result<Void> complete_entry(const InodePtr& directory, DirEntry& entry);
   void read_content(const Gfid& gfid, std::uint64_t size);
@@ -59,6 +63,7 @@ class Fetcher {
   Cache& cache_;
   ChangeLog& log_;
   Condition fetched_;
+  Mutex long_listing_;
 };
 
 }  // namespace ashlar::delegation

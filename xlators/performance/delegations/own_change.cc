@@ -24,7 +24,7 @@ void OwnChange::forget(const Gfid& gfid, Part part, bool is_acl_kept) {
   Object* object = cache_.object(gfid);
   if (!object) return;
   object->stat = {};
-  object->has_links = false;
+  object->linked.reset();
   if (part != Part::attributes) cache_.forget_content(*object);
   if (part == Part::xattrs || object->xattr_listing ||
       (!is_acl_kept && object->xattrs.contains(keys::acl_access)) ||

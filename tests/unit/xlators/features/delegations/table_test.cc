@@ -114,7 +114,7 @@ TEST_F(DelegationTable, AReaderBecomesAWriterOnlyWhenTheOthersAreIdle) {
 
 TEST_F(DelegationTable, AFullTableDropsOnlyTheLongestIdleHolder) {
   HolderId id = 1;
-  while (grant(id, entries(entries_max, id << 20), false, id)) ++id;
+  while (grant(id, entries(unlisted_entries_max, id << 20), false, id)) ++id;
   end_lease(3);
   end_lease(7, lease_time);
   EXPECT_TRUE(grant(id, entries(10), false, id));

@@ -7,3 +7,5 @@ unit_tests += {'delegation_requests': {'program': 'volumes', 'timeout': 120, 'so
 unit_tests += {'renames': {'program': 'volumes', 'timeout': 120, 'sources': files(
   'logged_rename_test.cc', 'name_locks_test.cc', 'outdated_graph_test.cc', 'full_disks_test.cc',
   'atomic_names_test.cc', 'name_doubt_test.cc')}}
+unit_tests += {'request-counts': {'program': 'volumes', 'timeout': 120, 'sources': files(
+  'shared_syncs_test.cc', 'removal_requests_test.cc', 'large_directories_test.cc', 'linked_files_test.cc')}}
