@@ -24,7 +24,7 @@ TEST(S3Limits, AStalledClientIsDisconnectedAndLeavesNothing) {
     EXPECT_EQ(seconds_until_closed(gateway, slow_head), 20);
 
     HttpClient slow_body(gateway.lane);
-    slow_body.begin("PUT", "/bucket/a/b", 100);
+    slow_body.begin("PUT", "/bucket/a/b", 100'000);
     this_fiber::sleep_for(seconds(50));
     slow_body.send("progress");
     EXPECT_EQ(gateway.entries().size(), 2u);

@@ -89,7 +89,7 @@ struct NewFile final : Slot {
   Call call;  ///< Of the creator, or of the latest change that is held.
   Iatt stat;
   Nanos created_at{0};
-  std::uint64_t removals_before = 0;  ///< The client's unlinks and renames before the creation.
+  std::uint64_t removals_before = 0;  ///< The client's removals of names before the creation.
 
   bool has_passed_data = false;   ///< A write was not held, so nothing is.
   std::string data;               ///< The held bytes, from offset 0.

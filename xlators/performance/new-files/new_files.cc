@@ -22,6 +22,7 @@
 #include "core/xlator.h"
 #include "protocol/compound_keys.h"
 #include "protocol/fops/server_clock.h"
+#include "protocol/names/replace_condition.h"
 #include "protocol/quota_keys.h"
 #include "xlators/performance/new-files/new_file.h"
 
@@ -52,7 +53,14 @@ class NewFiles final : public EveryFopXlator<NewFiles>, public unwritten::Buffer
     // The kernel asks for this before each write and change of owner.
     if constexpr (AnyOf<F, Getxattr, Fgetxattr>)
       if (op.name_ == "security.capability") return next(call, op);
-    if constexpr (AnyOf<F, Unlink, Rename>) ++removals_;
+    if constexpr (std::same_as<F, Unlink>) ++removals_;
+    if constexpr (std::same_as<F, Rename>) {
+      // Such a rename replaces no file, so it concerns only its source.
+      if (op.from.inode && op.xdata.get_gfid(replace_condition::key) == Gfid::null())
+        finish(op.from.inode.get());
+      else
+        ++removals_;
+    }
     if constexpr (std::same_as<F, Lk>)
       if (op.fd)
         op.fd->inode()->slots().template get_or_make<InodeState>(index()).was_locked = true;

@@ -96,7 +96,9 @@ Result<Void> put_object(Exchange& exchange) {
   // For a small body, the lookup would cost more than it can save.
   if (object.condition.is_set() || body->length().value_or(block_bytes) >= block_bytes)
     TRY_VOID(check_destination(bucket, key, object.condition));
-  TRY_VOID(store_object(bucket, key, object, [&](const BlockWriter& write) {
+  const bool is_small = body->length() && *body->length() <= small_object_bytes_max;
+  const auto store = is_small ? &store_small_object : &store_object;
+  TRY_VOID(store(bucket, key, object, [&](const BlockWriter& write) {
     return exchange.receive(*body, write, checksum_kind);
   }));
   add_upload_headers(exchange, bucket, object);

@@ -16,12 +16,9 @@ constexpr std::uint32_t gateway_umask = 022;
 
 /// A brick reports ENOSPC both for a full disk and for xattrs that exceed ext4's one block.
 Result<Void> outcome_of_setxattr(const Result<XdataReply>& reply, const Dict& xattrs) {
-  constexpr std::size_t always_fitting_bytes = 512;
   if (reply) return Void{};
-  std::size_t bytes = 0;
-  for (const auto& [name, value] : xattrs) bytes += on_disk(value).size();
   if (reply.error() == Errno::toobig || reply.error() == Errno::range ||
-      (reply.error() == Errno::nospc && bytes > always_fitting_bytes))
+      (reply.error() == Errno::nospc && !Files::always_fit(xattrs)))
     return refuse(codes::metadata_too_large,
                   "The metadata, tags or rules do not fit into the xattrs of the bricks' file "
                   "system. Send fewer or shorter ones.");
@@ -29,6 +26,13 @@ Result<Void> outcome_of_setxattr(const Result<XdataReply>& reply, const Dict& xa
 }
 
 }  // namespace
+
+bool Files::always_fit(const Dict& xattrs) {
+  constexpr std::size_t bytes_max = 512;
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : xattrs) bytes += on_disk(value).size();
+  return bytes <= bytes_max;
+}
 
 Files Files::housekeeping() const {
   return {*gateway_, *log_, *gfids_, caller_flags::for_housekeeping(call_)};
@@ -96,13 +100,13 @@ Result<Node> Files::make_directory(const InodePtr& parent, std::string_view name
   return Node{inodes().intern(reply.stat), reply.stat};
 }
 
-Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name,
-                            std::uint32_t mode) const {
+Result<FdPtr> Files::create(const InodePtr& directory, std::string_view name, std::uint32_t mode,
+                            Dict xattrs) const {
   TRY(Create::Reply reply, send(Create{.loc = Loc::of(directory, name),
                                        .flags = O_RDWR | O_CREAT | O_EXCL,
                                        .mode = mode,
                                        .umask = gateway_umask,
-                                       .xdata = with_new_gfid(directory)}));
+                                       .xdata = with_new_gfid(directory, std::move(xattrs))}));
   return std::move(reply.fd);
 }
 

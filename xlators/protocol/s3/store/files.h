@@ -77,8 +77,11 @@ class Files : public FileClient {
   /// The directory's default ACL, if it has one, replaces the umask of 022.
   Result<Node> make_directory(const InodePtr& parent, std::string_view name, std::uint32_t mode,
                               Dict xattrs = {}) const;
-  /// Creates a file that does not exist yet.
-  Result<FdPtr> create(const InodePtr& directory, std::string_view name, std::uint32_t mode) const;
+  /// Creates a file that does not exist yet. xattrs  must always_fit()
+  Result<FdPtr> create(const InodePtr& directory, std::string_view name, std::uint32_t mode,
+                       Dict xattrs = {}) const;
+  /// Whether every file system has room for these xattrs of a file.
+  static bool always_fit(const Dict& xattrs);
   /// Creates an empty file that does not exist yet, without opening it.
   Result<Iatt> create_empty(const InodePtr& directory, std::string_view name) const;
   /// Removes a file of the gateway's own, bypassing the recycle bin. It need not exist.

@@ -43,13 +43,9 @@ Result<Gfid> check_name(const Files& files, const InodePtr& directory, const Key
   return node ? node->stat.gfid : Gfid::null();
 }
 
-/// Returns whether the synced file still has the mtime for which the metadata is valid.
-Result<bool> stamp_and_sync(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
-  const Files& files = bucket.files();
-  const FileTime now = files.lane().wall_time();
-  TRY(const Fsetattr::Reply changed,
-      files.send(Fsetattr{.fd = fd, .stbuf = {.mtime = now}, .valid = setattr_valid::mtime}));
-  object.metadata.mtime = changed.poststat.is_valid() ? changed.poststat.mtime : now;
+/// The xattrs of an object that is stored at `now`. Its metadata must have the file's mtime.
+Dict xattrs_of(const Bucket& bucket, NewObject& object, FileTime now) {
+  object.metadata.is_versioned = bucket.settings().versioning == Versioning::enabled;
   Dict values;
   values.set_bytes(xattrs::metadata, object.metadata.encode());
   if (!object.tags.empty()) values.set_bytes(xattrs::tags, object.tags.to_record());
@@ -57,16 +53,39 @@ Result<bool> stamp_and_sync(const Bucket& bucket, const FdPtr& fd, NewObject& ob
   if (const auto& fallback = bucket.settings().default_retention; fallback && !lock.retention)
     lock.retention = fallback->starting_at(now);
   if (const auto xattr = lock.to_xattr()) values.set_bytes(xattrs::lock, *xattr);
-  TRY_VOID(files.set_xattrs(fd, values));
+  return values;
+}
+
+/// Returns the mtime that the file has got.
+Result<FileTime> set_mtime(const Files& files, const FdPtr& fd, FileTime mtime) {
+  TRY(const Fsetattr::Reply changed,
+      files.send(Fsetattr{.fd = fd, .stbuf = {.mtime = mtime}, .valid = setattr_valid::mtime}));
+  return changed.poststat.is_valid() ? changed.poststat.mtime : mtime;
+}
+
+/// Returns whether the synced file still has the mtime for which the metadata is valid.
+Result<bool> sync_and_compare(const Files& files, const FdPtr& fd, const NewObject& object) {
   TRY(const Fsync::Reply synced, files.send(Fsync{.fd = fd}));
   return synced.poststat.is_valid() && synced.poststat.mtime == object.metadata.mtime;
 }
 
+/// Returns what sync_and_compare() does.
+Result<bool> stamp_and_sync(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
+  const Files& files = bucket.files();
+  const FileTime now = files.lane().wall_time();
+  TRY(object.metadata.mtime, set_mtime(files, fd, now));
+  TRY_VOID(files.set_xattrs(fd, xattrs_of(bucket, object, now)));
+  return sync_and_compare(files, fd, object);
+}
+
 /// The data of a small object travels with its mtime, so no flush comes first. A write that was
 /// retried can then change the mtime, but only before the first sync.
-Result<Void> store_attributes(const Bucket& bucket, const FdPtr& fd, NewObject& object) {
-  object.metadata.is_versioned = bucket.settings().versioning == Versioning::enabled;
-  TRY(const bool is_valid, stamp_and_sync(bucket, fd, object));
+/// has_xattrs  the file has the object's xattrs already
+Result<Void> store_attributes(const Bucket& bucket, const FdPtr& fd, NewObject& object,
+                              bool has_xattrs = false) {
+  if (has_xattrs) TRY_VOID(set_mtime(bucket.files(), fd, object.metadata.mtime));
+  TRY(const bool is_valid, has_xattrs ? sync_and_compare(bucket.files(), fd, object)
+                                      : stamp_and_sync(bucket, fd, object));
   if (!is_valid) TRY_VOID(stamp_and_sync(bucket, fd, object));
   return Void{};
 }
@@ -186,17 +205,48 @@ Result<Void> write_directory_object(const Bucket& bucket, const Key& key, NewObj
   return outcome;
 }
 
+/// As write_object. xattrs  those of the object, or none if they are not known yet
+Result<Void> write_with_xattrs(const Bucket& bucket, const Key& key, NewObject& object,
+                               const Dict& xattrs,
+                               const std::function<Result<Void>(const FdPtr&)>& fill) {
+  const std::uint64_t number = bucket.files().lane().random();
+  TRY(TemporaryFile file,
+      TemporaryFile::create(bucket, key, temporary_name(key.name(), Temporary::put, number),
+                            xattrs));
+  Result<Void> outcome = fill(file.fd);
+  if (outcome) outcome = publish(bucket, key, file, object);
+  if (outcome) {
+    // This lets a set release its locks on the file with one request. The object is durable
+    // already, so a failure changes nothing for the client.
+    (void)bucket.files().send(Flush{.fd = file.fd});
+    return outcome;
+  }
+  file.discard(bucket, key);
+  if (is_gone(outcome.error())) TRY_VOID(bucket.check_exists());
+  return outcome;
+}
+
+/// Passes the data to `write`, and sets the size and the digests in `object`.
+Result<Void> read_source(const ObjectSource& source, const BlockWriter& write, NewObject& object) {
+  TRY(ContentDigests digests, source(write));
+  object.metadata.size = digests.bytes;
+  object.metadata.etag = to_hex(digests.md5);
+  object.metadata.checksum = std::move(digests.checksum);
+  return Void{};
+}
+
 }  // namespace
 
-Result<TemporaryFile> TemporaryFile::create(const Bucket& bucket, const Key& key,
-                                            std::string name) {
-  TemporaryFile file{.name = std::move(name)};
+Result<TemporaryFile> TemporaryFile::create(const Bucket& bucket, const Key& key, std::string name,
+                                            const Dict& xattrs) {
+  TemporaryFile file{.name = std::move(name), .has_xattrs = !xattrs.empty()};
   const Result<Void> created =
       bucket.in_directory(key.parents(), [&](const InodePtr& directory) -> Result<Void> {
         file.directory = directory;
         file.looked_at = bucket.files().lane().now();
         TRY(file.replaced, find_replaced(bucket.files(), directory, key.name()));
-        TRY(file.fd, bucket.files().create(directory, file.name, temporary_mode(file.replaced)));
+        TRY(file.fd,
+            bucket.files().create(directory, file.name, temporary_mode(file.replaced), xattrs));
         return Void{};
       });
   if (created) return file;
@@ -226,7 +276,7 @@ Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& 
   const Files& files = bucket.files();
   TRY(const std::optional<Node> replaced, recently_replaced(files, key, file));
   TRY(const std::optional<std::uint32_t> mode, keep_rights(files, file, replaced));
-  TRY_VOID(store_attributes(bucket, file.fd, object));
+  TRY_VOID(store_attributes(bucket, file.fd, object, file.has_xattrs));
   TRY_VOID(take_name(bucket, key, file, object, replaced ? replaced->stat.gfid : Gfid::null()));
   if (!mode || (*mode & (S_IRUSR | S_IWUSR)) == (S_IRUSR | S_IWUSR)) return Void{};
   // This comes last, because a volume with WORM would retain a read-only temporary file.
@@ -237,15 +287,7 @@ Result<Void> publish(const Bucket& bucket, const Key& key, const TemporaryFile& 
 
 Result<Void> write_object(const Bucket& bucket, const Key& key, NewObject& object,
                           const std::function<Result<Void>(const FdPtr&)>& fill) {
-  const std::uint64_t number = bucket.files().lane().random();
-  TRY(TemporaryFile file,
-      TemporaryFile::create(bucket, key, temporary_name(key.name(), Temporary::put, number)));
-  Result<Void> outcome = fill(file.fd);
-  if (outcome) outcome = publish(bucket, key, file, object);
-  if (outcome) return outcome;
-  file.discard(bucket, key);
-  if (is_gone(outcome.error())) TRY_VOID(bucket.check_exists());
-  return outcome;
+  return write_with_xattrs(bucket, key, object, {}, fill);
 }
 
 std::unexpected<Error> directory_has_data() {
@@ -255,19 +297,33 @@ std::unexpected<Error> directory_has_data() {
 
 Result<Void> store_object(const Bucket& bucket, const Key& key, NewObject& object,
                           const ObjectSource& source) {
-  const auto fill = [&](const BlockWriter& write) -> Result<Void> {
-    TRY(ContentDigests digests, source(write));
-    object.metadata.size = digests.bytes;
-    object.metadata.etag = to_hex(digests.md5);
-    object.metadata.checksum = std::move(digests.checksum);
-    return Void{};
-  };
+  const auto fill = [&](const BlockWriter& write) { return read_source(source, write, object); };
   if (!key.is_directory())
     return write_object(bucket, key, object,
                         [&](const FdPtr& fd) { return fill(file_writer(bucket.files(), fd)); });
   TRY_VOID(
       fill([](std::uint64_t, const Payload&) -> Result<Void> { return directory_has_data(); }));
   return write_directory_object(bucket, key, object);
+}
+
+// Only a complete file gets a retention or a legal hold.
+Result<Void> store_small_object(const Bucket& bucket, const Key& key, NewObject& object,
+                                const ObjectSource& source) {
+  if (key.is_directory()) return store_object(bucket, key, object, source);
+  Payload data;
+  const auto collect = [&](std::uint64_t offset, const Payload& block) -> Result<Void> {
+    if (offset + block.size() > small_object_bytes_max) return upload_too_large();
+    data.append(block);
+    return Void{};
+  };
+  TRY_VOID(read_source(source, collect, object));
+  const Files& files = bucket.files();
+  object.metadata.mtime = files.lane().wall_time();
+  Dict values = xattrs_of(bucket, object, object.metadata.mtime);
+  if (values.contains(xattrs::lock) || !Files::always_fit(values)) values = {};
+  return write_with_xattrs(bucket, key, object, values, [&](const FdPtr& fd) -> Result<Void> {
+    return data.empty() ? Void{} : files.write(fd, 0, data);
+  });
 }
 
 }  // namespace ashlar::s3

@@ -15,9 +15,11 @@ struct TemporaryFile {
   /// The file that had the object's name at the lane time `looked_at`, which is empty if unknown.
   std::optional<Node> replaced;
   std::optional<Nanos> looked_at;
+  bool has_xattrs = false;  ///< It was created with those of the object.
 
   /// Creates the file and the directories above it. A failure leaves neither. Suspends.
-  static Result<TemporaryFile> create(const Bucket& bucket, const Key& key, std::string name);
+  static Result<TemporaryFile> create(const Bucket& bucket, const Key& key, std::string name,
+                                      const Dict& xattrs = {});
   /// Closes and removes the file, and the directories that only it has needed. Suspends.
   void discard(const Bucket& bucket, const Key& key);
 };
@@ -56,5 +58,11 @@ using ObjectSource = std::function<Result<ContentDigests>(const BlockWriter&)>;
 Result<Void> store_object(const Bucket& bucket, const Key& key, NewObject& object,
                           const ObjectSource& source);
 std::unexpected<Error> directory_has_data();
+
+inline constexpr std::uint64_t small_object_bytes_max = 64 << 10;
+/// As store_object, for a source of at most small_object_bytes_max. It reads the source first, so
+/// that the file can be created with its metadata. That saves a round trip and a lock. Suspends.
+Result<Void> store_small_object(const Bucket& bucket, const Key& key, NewObject& object,
+                                const ObjectSource& source);
 
 }  // namespace ashlar::s3
