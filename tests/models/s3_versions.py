@@ -4,8 +4,9 @@
     s3_versions.py [REQUESTS EVENTS]     checks the design, and then the design without each of its rules
 
 The key begins with a null version. Gateways serve up to REQUESTS (3) uploads, deletions, deletions
-by ID, legal holds and lifecycle passes, and each can die before any step. Up to EVENTS (1) of these
-occur too: a client repeats an interrupted request; versioning is suspended; a day passes; the bricks
+by ID of one version or of all but the latest, legal holds and lifecycle passes, and each can die
+before any step. Up to EVENTS (1) of these occur too:
+a client repeats an interrupted request; versioning is suspended; a day passes; the bricks
 lose power, and with it any subset of the unsynced steps; a mount replaces or removes the file; an
 upload ends that began before versioning was enabled; a listing looks for the key in two reads.
 
@@ -20,7 +21,7 @@ from itertools import product
 
 RULES = {
     "all-subvolumes": "the key's lock is on all subvolumes, so no step outlives it",
-    "sync-before": "a sync precedes each step that removes a name",
+    "sync-before": "a sync precedes each step that removes a name, except between drops of covered entries",
     "sync-reply": "a sync precedes the reply",
     "condition": "a step replaces only the file that was examined",
     "condition-unversioned": "so does an upload that found no versioning",
@@ -105,6 +106,8 @@ def plan(state, request, rules):
         steps += [("hold", target)] if target in files(disk) else []
     elif kind == "expire":
         steps += [("drop", e) for e in old if e.is_old and e.file != state.held]
+    elif kind == "purge":
+        steps += [("drop", e) for e in old if e.file in target and e.file != state.held]
     elif target != state.held:
         drop = [("drop", entry) for entry in old if entry.file == target]
         below = [entry for entry in old if entry.file != target][:1]
@@ -113,9 +116,12 @@ def plan(state, request, rules):
             steps += restore + drop if "restore-first" in rules else drop + restore
         else:
             steps += [("replace", current, None)] if target == current else drop
+    # An entry is covered if a newer version or marker stays.
+    covered = [("drop", e) for e in old if kind in ("expire", "purge") and [e.file] != listed(disk)[:1]]
     synced = []
-    for step in steps:
-        if step[0] in ("drop", "replace", "restore") and "sync-before" in rules:
+    for before, step in zip([None] + steps, steps):
+        shares_sync = before in covered and step in covered
+        if step[0] in ("drop", "replace", "restore") and "sync-before" in rules and not shares_sync:
             synced.append(("sync",))
         synced.append(step)
     return tuple(synced + [("sync",)] * ("sync-reply" in rules) + [("prune",), ("reply",)])
@@ -124,7 +130,8 @@ def plan(state, request, rules):
 def begin(state, request, rules):
     steps = plan(state, request, rules)
     names = {s[2] if s[0] == "replace" else s[2].file for s in steps if s[0] in ("replace", "restore")}
-    given_up = {request[1]} if request[0] == "remove" else state.aged if request[0] == "expire" else set()
+    kind, target, _ = request
+    given_up = {"remove": {target}, "purge": target, "expire": state.aged}.get(kind, set())
     return state._replace(request=request, steps=steps, number=state.number + 1,
                           allowed=state.allowed | names, owed=state.owed - given_up)
 
@@ -177,6 +184,8 @@ def successors(state, rules):
     elif state.requests:
         versions = listed(disk)
         requests = [("put", None, None), ("delete", None, None), ("expire", None, None)]
+        if len(versions) > 2:
+            requests.append(("purge", frozenset(versions[1:]), None))
         for version in versions:
             # The removal of the latest marker, once that is durable, must bring the next version back.
             undoes = version == versions[0] and [v[1] == "marker" for v in versions[:2]] == [True, False]

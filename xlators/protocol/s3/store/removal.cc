@@ -1,6 +1,9 @@
 // Deletes objects, and finds and removes what is left in an empty bucket.
 #include "xlators/protocol/s3/store/removal.h"
 
+#include <algorithm>
+#include <numeric>
+
 #include "protocol/names/replace_condition.h"
 #include "xlators/protocol/s3/errors.h"
 #include "xlators/protocol/s3/store/settings_file.h"
@@ -96,6 +99,31 @@ Result<Deleted> remove_locked(LockedKey& locked, const Deletion& deletion) {
   return deleted;
 }
 
+/// Whether the deletion removes the latest version or marker by its ID, and can wait for those of
+/// older versions. The ID of an implied marker depends on the version below it, so it cannot.
+bool removes_latest(const History& history, const Deletion& deletion) {
+  if (!deletion.version_id || history.versions().empty()) return false;
+  const Version& latest = history.versions().front();
+  return history.id_of(latest) == *deletion.version_id &&
+         (!latest.is_marker || !latest.name.empty());
+}
+
+/// Clients delete versions in the order of their listing, the latest first. Each version would then
+/// become current in turn, which takes a rename and a sync. So the latest one goes last.
+/// pending  the positions of the deletions that have no outcome yet; they are taken from its end
+Result<Void> remove_pending(LockedKey& locked, std::span<const Deletion> deletions,
+                            std::vector<std::size_t>& pending,
+                            std::span<Result<Deleted>> outcomes) {
+  std::ranges::stable_partition(
+      pending, [&](std::size_t at) { return removes_latest(locked.history(), deletions[at]); });
+  for (; !pending.empty(); pending.pop_back()) {
+    Result<Deleted> outcome = remove_locked(locked, deletions[pending.back()]);
+    if (!outcome && !is_refused(outcome.error())) return std::unexpected(outcome.error());
+    outcomes[pending.back()] = std::move(outcome);
+  }
+  return Void{};
+}
+
 struct Leftovers {
   struct Directory {
     Loc loc;
@@ -179,13 +207,11 @@ std::vector<Result<Deleted>> remove_versions(const Bucket& bucket, const Key& ke
   }
   if (is_done()) return outcomes;
   const std::size_t unlocked_count = outcomes.size();
-  const Result<Void> ended = LockedKey::with(bucket, key, [&](LockedKey& locked) -> Result<Void> {
-    while (!is_done()) {
-      Result<Deleted> outcome = remove_locked(locked, deletions[outcomes.size()]);
-      if (!outcome && !is_refused(outcome.error())) return std::unexpected(outcome.error());
-      outcomes.push_back(std::move(outcome));
-    }
-    return Void{};
+  std::vector<std::size_t> pending(deletions.size() - unlocked_count);
+  std::iota(pending.rbegin(), pending.rend(), unlocked_count);
+  outcomes.resize(deletions.size());
+  const Result<Void> ended = LockedKey::with(bucket, key, [&](LockedKey& locked) {
+    return remove_pending(locked, deletions, pending, outcomes);
   });
   if (ended) return outcomes;
   outcomes.resize(unlocked_count);  // the others may not be durable

@@ -26,8 +26,9 @@ struct Deleted {
   std::string marker_id = {};
 };
 
-/// Carries out the deletions of one key in their order, and returns the outcome of each. What does
-/// not exist counts as deleted. The caller then prunes the path that prune_path() returns.
+/// Carries out the deletions of one key in their order, except that the latest version goes last if
+/// it is named by its ID. Returns the outcome of each. What does not exist counts as deleted. The
+/// caller then prunes the path that prune_path() returns.
 /// Suspends. errors  PreconditionFailed · as LockedKey
 std::vector<Result<Deleted>> remove_versions(const Bucket& bucket, const Key& key,
                                              std::span<const Deletion> deletions);

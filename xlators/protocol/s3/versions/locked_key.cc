@@ -172,7 +172,7 @@ Result<std::string> LockedKey::add_marker() {
     history_.add_entry(*std::move(kept));
   }
   Version marker = Version::marker(order_ns, is_suspended());
-  has_unsynced_steps_ = true;
+  unsynced_ = Unsynced::any_steps;
   TRY(marker.stat,
       (has_current ? caller.privileged() : caller).create_empty(history_directory_, marker.name));
   history_.add_entry(std::move(marker));
@@ -195,7 +195,7 @@ Result<Void> LockedKey::remove(const Version& version, bool bypasses_governance)
   else if (version.is_current())
     TRY_VOID(unlink_current());
   if (name.empty()) return Void{};
-  TRY_VOID(unlink_entry(name));
+  TRY_VOID(unlink_entry(name, !is_latest));
   history_.remove_entry(name);
   return Void{};
 }
@@ -257,7 +257,7 @@ Result<std::optional<Version>> LockedKey::keep_current(const Files& creator) {
   if (history_.current() == nullptr || !bucket_.settings().has_versions()) return std::nullopt;
   TRY_VOID(ensure_history(creator));
   Version entry = history_.current()->retired(now_ns());
-  has_unsynced_steps_ = true;
+  unsynced_ = Unsynced::any_steps;
   TRY_VOID(refusal_if_gone(own_.files().perform(
       Link{.from = Loc::of(holder_->inode), .to = Loc::of(history_directory_, entry.name)})));
   return entry;
@@ -286,7 +286,7 @@ Result<Void> LockedKey::restore(const Version& version) {
   const auto rename = [&](const InodePtr& directory) -> Result<Void> {
     op.to = Loc::of(directory, key_.name());
     TRY_VOID(sync());
-    has_unsynced_steps_ = true;
+    unsynced_ = Unsynced::any_steps;
     Result<Void> renamed = own.perform(op);
     // The limit of a subdirectory must not prevent a deletion.
     if (!renamed && renamed.error() == Errno::dquot) renamed = own.privileged().perform(op);
@@ -301,9 +301,10 @@ Result<Void> LockedKey::restore(const Version& version) {
   return Void{};
 }
 
-Result<Void> LockedKey::unlink_entry(const std::string& name) {
-  TRY_VOID(sync());
-  has_unsynced_steps_ = true;
+/// A power loss may undo any subset of the removals of covered entries, so they share a sync.
+Result<Void> LockedKey::unlink_entry(const std::string& name, bool is_covered) {
+  if (!is_covered || unsynced_ == Unsynced::any_steps) TRY_VOID(sync());
+  unsynced_ = is_covered ? Unsynced::covered_removals : Unsynced::any_steps;
   return own_.files().remove_own(history_directory_, name, step_xdata());
 }
 
@@ -339,9 +340,9 @@ Result<Void> LockedKey::store_lock(const Object& object, const ObjectLock& lock)
 
 /// The sync of a directory commits the journal of each brick, and so covers all earlier steps.
 Result<Void> LockedKey::sync() {
-  if (!history_directory_ || !has_unsynced_steps_) return Void{};
+  if (!history_directory_ || unsynced_ == Unsynced::nothing) return Void{};
   TRY_VOID(own_.files().sync(history_directory_));
-  has_unsynced_steps_ = false;
+  unsynced_ = Unsynced::nothing;
   return Void{};
 }
 

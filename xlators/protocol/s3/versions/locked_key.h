@@ -76,7 +76,8 @@ class LockedKey {
   Result<std::optional<Version>> keep_current(const Files& creator);
   Result<Void> unlink_current();
   Result<Void> restore(const Version& version);
-  Result<Void> unlink_entry(const std::string& name);
+  /// is_covered  a newer version or marker stays, so the removal cannot change what is current
+  Result<Void> unlink_entry(const std::string& name, bool is_covered = false);
   Result<Void> unlink_older_nulls();
   Result<Void> store_lock(const Object& object, const ObjectLock& lock);
   Result<Void> sync();
@@ -93,8 +94,9 @@ class LockedKey {
   Semaphore* permit_ = nullptr;  ///< Is held while a long history is in memory.
   std::optional<std::int64_t> not_before_s_;
   bool has_begun_change_ = false;
-  /// The lock's last holder may have died before its sync, so this begins as true.
-  bool has_unsynced_steps_ = true;
+  enum class Unsynced : std::uint8_t { nothing, covered_removals, any_steps };
+  /// The lock's last holder may have died before its sync.
+  Unsynced unsynced_ = Unsynced::any_steps;
 };
 
 /// Durably unlinks the name, if it still leads to `name.inode`.
