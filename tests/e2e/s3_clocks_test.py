@@ -94,9 +94,9 @@ def test_a_new_file_from_a_mount_whose_clock_is_behind_does_not_expire(box):
 @timeout(120)
 def test_a_listing_with_a_clock_that_is_ahead_leaves_running_uploads_alone(box):
     volume, clock, client, other = pool_with_gateways(box, 2, "replica", "2")
-    slow = other.begin("PUT", "/bucket/slow", 4)
+    slow = other.begin("PUT", "/bucket/slow", s3.MIB)
     wait_for("the temporary file", lambda: all(entries(brick / "bucket") for brick in volume.bricks))
     with clock.wrong_by(2 * DAY, client):
         client.listing("/bucket")
-    slow.send(b"slow")
+    slow.send(bytes(s3.MIB))
     assert s3.finish(slow).status == 200

@@ -100,11 +100,11 @@ def test_a_suspended_bucket_keeps_one_null_version(box):
 
 def test_a_slow_upload_does_not_destroy_the_first_versions(box):
     _, client, bucket = gateway_and_mount(box)
-    slow = client.begin("PUT", "/bucket/a", 4)
+    slow = client.begin("PUT", "/bucket/a", s3.MIB)
     wait_for("the temporary file", lambda: os.listdir(bucket))
     set_versioning(client, "/bucket")
     first = put_version(client, "/bucket/a", b"fast")
-    slow.send(b"slow")
+    slow.send(bytes(s3.MIB))
     last = s3.finish(slow).headers["x-amz-version-id"]
     assert versions(client, "/bucket") == [Version("a", last), Version("a", first)]
 
