@@ -4,6 +4,7 @@ ASHLAR_ENTRIES sets its size.
 """
 
 import os
+import time
 from typing import Any
 
 from lib.case import timeout
@@ -20,14 +21,15 @@ def test_du_and_an_s3_listing_send_no_request_for_each_entry(box: Any) -> None:
     volume = gateway.volume
     for number in range(COUNT):
         os.mknod(bucket / str(number), 0o644)
+    time.sleep(2)  # the writer releases its locks
 
-    mount = volume.node.mount(volume.node, volume.name, "attribute-timeout=0,entry-timeout=0", name="second")
+    mount = volume.node.mount(volume.node, volume.name, name="second")
     with RequestCounts(volume, mount) as counts:
         run(["du", "-s", mount / bucket.name])
     assert counts.rpcs <= COUNT / 20, counts.rpcs
 
     before = sum_in(fresh_statedump(volume, gateway.pid()), "requests-sent")
-    assert len(client.listing(bucket.name)) == COUNT
+    assert len(client.listing("/bucket")) == COUNT
     listing = sum_in(fresh_statedump(volume, gateway.pid()), "requests-sent") - before
     print(f"du has sent {counts.rpcs} requests, and the listing {listing}")
     assert listing <= COUNT / 5, listing

@@ -8,8 +8,9 @@
 
 namespace ashlar::delegation {
 
-/// Whether the key names a `user.*` xattr that the cache holds.
+/// Whether the key names the access ACL, or a `user.*` xattr that the cache holds.
 inline bool requests_cached_xattr(std::string_view key) {
+  if (key == keys::acl_access.text) return true;
   return key.starts_with("user.") && is_cached_xattr(key) &&
          key.find_first_of("*?[") == std::string_view::npos;
 }
@@ -27,7 +28,7 @@ inline bool knows_requested_xattrs(const Dict& request, const Object& object) {
 /// Like a brick, this does not check whether the caller may read the object.
 inline void add_requested_xattrs(const Dict& request, const Object& object, Dict& reply) {
   for (const auto& [name, value] : object.xattrs)
-    if (name.text().starts_with("user.") && request.contains(name.text())) reply.set(name, value);
+    if (requests_cached_xattr(name.text()) && request.contains(name.text())) reply.set(name, value);
 }
 
 }  // namespace ashlar::delegation
