@@ -52,7 +52,8 @@ Errno Locks::admit_enforced(InodeLocks& locks, const PosixLock& io) const {
 Errno Locks::wait_for_io(InodeLocks& locks, const PosixLock& io) {
   MessageWait waiting(io.holder.client);
   while (has_mandatory_locking() && locks.posix.io_conflict(io)) {
-    waiting.begin();
+    // The request could otherwise keep the brick from reading the unlock.
+    if (!waiting.begin()) return Errno::nolck;
     Ticket ticket;
     const auto place = locks.posix.enqueue({.lock = io, .is_io = true, .ticket = &ticket});
     list(locks);
