@@ -281,9 +281,11 @@ void Scrubber::save(SyncPolicy policy) {
     text.append(unreadable_heading) += bitrot::encode(known.unreadable);
   if (checksums_.unconfirmed().ranges() > 0)
     text.append(unconfirmed_heading) += bitrot::encode(checksums_.unconfirmed().contents().damage);
-  if (text == saved_ && policy == SyncPolicy::none) return;
+  // Requests that have waited for their turn together thus share one sync.
+  if (text == saved_ && (policy == SyncPolicy::none || is_saved_durably_)) return;
   const Errno written =
       offload([&] { return write_scrub_state(checksums_, text, policy); }, Priority::low);
+  is_saved_durably_ = written == Errno::ok && policy == SyncPolicy::contents_and_name;
   if (written == Errno::ok)
     saved_ = std::move(text);
   else

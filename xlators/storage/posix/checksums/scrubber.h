@@ -77,6 +77,7 @@ class Scrubber {
   bool is_renewal_wanted_ = false, is_woken_ = false;
   Nanos owed_sleep_{0}, saved_at_{0};
   std::string saved_;
+  bool is_saved_durably_ = false;
   Mutex saving_;
   Condition woken_;
   Nursery nursery_;
