@@ -30,10 +30,10 @@ ASHLAR_KEY(compound_keys, deferrable, "ashlar.no-hurry", flag, request, read_onl
 /// keys and setattr_keys::no_sticky repeats it in a successful reply.
 ASHLAR_KEY(compound_keys, has_steps, "ashlar.compound-steps", flag, both, neutral)
 
-/// In an (F)SETATTR, CREATE or MKDIR: a FirstLock on the object, which the brick requests before
-/// the fop, without blocking. If it is refused, a SETATTR fails with EAGAIN; the others go on. The
-/// brick unlocks if the fop fails or finds another object. In the reply, with the value 1: the
-/// caller holds the lock. A SETATTR also takes the keys that attach an XATTROP to an INODELK.
+/// In an (F)SETATTR, CREATE, MKDIR or LOOKUP: a FirstLock on the object, which the brick requests
+/// before the fop, without blocking. If it is refused, a SETATTR fails with EAGAIN; the others go
+/// on. The brick unlocks if the fop fails or finds another object. In the reply, with the value 1:
+/// the caller holds the lock. A SETATTR also takes the keys that attach an XATTROP to an INODELK.
 ASHLAR_KEY(compound_keys, lock_first, "ashlar.lock-first", bytes, both, writes)
 
 /// In a WRITE: the attributes and the setattr_valid bits of an FSETATTR that follows a complete
