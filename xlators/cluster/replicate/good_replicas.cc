@@ -104,6 +104,7 @@ ReplicaState GoodReplicas::read(const Lookup::Reply& reply) const {
   return {.stat = reply.stat,
           .witness = Witness::read(group_.names(), reply.xdata),
           .is_bad = reply.xdata.contains(keys::bad_inode),
+          .has_bad_blocks = reply.xdata.contains(bitrot::damage_key),
           .loss = lost_writes::loss_in(reply.xdata),
           .brick = BrickState::read(reply.xdata),
           .down = group_.all() - group_.up() - group_.lead().given_up()};

@@ -16,6 +16,7 @@ struct ReplicaState {
   Iatt stat;
   Witness witness;
   bool is_bad = false;           ///< The brick knows that its replica is damaged.
+  bool has_bad_blocks = false;   ///< The brick has found corrupt or unreadable blocks in it.
   lost_writes::LossId loss = 0;  ///< The failed write-back that has damaged the replica, or 0.
   BrickState brick;              ///< See unverified.h.
   ChildSet down;                 ///< The children that could not be asked when this one answered.

@@ -37,8 +37,9 @@ std::size_t best_unverified(const ReplicaStates& seen, ChildSet rivals, ChangeTy
   const auto rank = [&](std::size_t child) {
     const Iatt& stat = seen[child]->stat;
     // If heal restores a name, it blames the replicas that lack it. The one with the name must then
-    // be unblamed.
+    // be unblamed. The other replicas could not repair a bad block with a change that they lack.
     return std::tuple(!unsynced.contains(child), stat.nlink > 0,
+                      type != ChangeType::data || !seen[child]->has_bad_blocks,
                       type == ChangeType::data ? stat.size : 0, stat.ctime,
                       seen[child]->brick.checkpoint_s);
   };

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "protocol/bitrot.h"
 #include "protocol/fops/effects.h"
 #include "protocol/recovery/clock_jump.h"
 #include "xlators/storage/posix/entry/reserved_name.h"
@@ -217,7 +218,11 @@ void Posix::report_damage(const F& op, Result<typename F::Reply>& reply) {
     add_loss(reply->stat.gfid, reply->xdata);
   } else if constexpr (std::same_as<F, Lookup>) {
     // Clients that do not know the key would take it for an xattr in which the replicas differ.
-    if (op.xdata.contains(lost_writes::loss_key)) add_loss(reply->stat.gfid, reply->xdata);
+    if (op.xdata.contains(lost_writes::loss_key)) {
+      add_loss(reply->stat.gfid, reply->xdata);
+      if (brick_->checksums().damage().has_bad_blocks(reply->stat.gfid))
+        reply->xdata.set_text(bitrot::damage_key, "");
+    }
     if (writeback_errors_.is_damaged_fragment(reply->stat.gfid)) reply->xdata.erase(keys::content);
   } else if constexpr (std::same_as<F, Readdirp>) {
     for (DirEntry& entry : reply->entries) add_loss(entry.stat.gfid, entry.dict);

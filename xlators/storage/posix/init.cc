@@ -86,7 +86,7 @@ Result<Void> Posix::init() {
   fds_.fit_to_limit();
   clock_offset_s_ = clock_jump::offset_s(lane());
   scrubber_.emplace(lane(), brick_->checksums(), qos::Pacer::above(*this),
-                    [this](const Gfid& gfid) { check_write_back(gfid); });
+                    [this](const Gfid& gfid) { sync_suspect_file(gfid); });
   scrubber_->start(options);
   start_background();
   return Void{};

@@ -470,6 +470,8 @@ class Posix final : public EveryFopXlator<Posix> {
   void close_cached(Object& object, SharedFd fd);
   /// Syncs the descriptor in the background, records a failure for its writers, and closes it.
   void sync_and_close(const Gfid& gfid, SharedFd fd);
+  /// Syncs a file with suspect blocks, to learn whether a write-back has failed. Suspends.
+  void sync_suspect_file(const Gfid& gfid);
   /// Returns the inode of `loc`, which is looked up by name if `loc` has none. Suspends.
   Result<InodePtr> inode_of(Call& call, const Loc& loc);
   /// Validates the parent and the name of a directory entry.

@@ -39,6 +39,12 @@ class DamageList {
   void count_repair();
   /// Returns those of `blocks` that are suspect or corrupt. cost  no lock if the list is empty
   std::vector<std::uint64_t> find(const Gfid& gfid, bitrot::Blocks blocks) const;
+  /// Whether the file is on the list. cost  no lock if the list is empty
+  bool has_bad_blocks(const Gfid& gfid) const {
+    if (ranges_ == 0) return false;
+    const std::lock_guard lock(mutex_);
+    return has(gfid);
+  }
 
   /// Returns the suspect blocks, or none if none was added since the last call.
   bitrot::Damage take_suspects();

@@ -136,12 +136,13 @@ void Scrubber::start_renewal() {
 void Scrubber::settle_damage() {
   DamageList& damage = checksums_.damage();
   const bitrot::Damage suspects = damage.take_suspects();
+  // These files are being changed, so after a power loss only the list would show their damage.
+  if (!suspects.empty() && checksums_.epochs().is_enabled()) save(SyncPolicy::contents_and_name);
   for (const auto& [gfid, ranges] : suspects) {
-    check_write_back_(gfid);
+    sync_file_(gfid);
     for (const bitrot::Blocks range : ranges) damage.confirm(gfid, range);
   }
-  // Files with suspect blocks are being changed, so only the list would outlast a power loss.
-  if ((damage.take_removal() || !suspects.empty()) && checksums_.epochs().is_enabled())
+  if (damage.take_removal() && checksums_.epochs().is_enabled())
     save(SyncPolicy::contents_and_name);
 }
 

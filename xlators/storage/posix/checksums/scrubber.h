@@ -19,14 +19,14 @@ namespace ashlar::posix {
 /// On the lane.
 class Scrubber {
  public:
-  /// Finds and records a write-back of the file that has failed so far. Suspends.
-  using CheckWriteBack = std::function<void(const Gfid&)>;
+  /// Syncs a file, and records a failure as a failed write-back. Suspends.
+  using SyncFile = std::function<void(const Gfid&)>;
 
-  Scrubber(Lane& lane, Checksums& checksums, qos::Pacer pacer, CheckWriteBack check_write_back)
+  Scrubber(Lane& lane, Checksums& checksums, qos::Pacer pacer, SyncFile sync_file)
       : lane_(lane),
         checksums_(checksums),
         pacer_(std::move(pacer)),
-        check_write_back_(std::move(check_write_back)) {}
+        sync_file_(std::move(sync_file)) {}
 
   /// Reads the saved state and starts the fiber. Suspends.
   void start(const Options& options);
@@ -40,9 +40,9 @@ class Scrubber {
   Result<Void> start_scrub();
   /// Computes the checksums that files lack, before it goes on with a scrub.
   void start_renewal();
-  /// Call this after work that may have changed the damage list. It decides whether suspect blocks
-  /// are corrupt, and saves the list if there were any, or if blocks have left it. Suspends only in
-  /// these cases.
+  /// Call this after work that may have changed the damage list. It saves the list if it has new
+  /// suspect blocks, and decides whether these are corrupt. It also saves the list if blocks have
+  /// left it. Suspends only in these cases.
   void settle_damage();
   /// See bitrot::scrub_key.
   std::uint64_t last_scrub() const { return last_scrub_; }
@@ -67,7 +67,7 @@ class Scrubber {
   Lane& lane_;
   Checksums& checksums_;
   qos::Pacer pacer_;
-  const CheckWriteBack check_write_back_;
+  const SyncFile sync_file_;
   bool is_wanted_ = false, is_paused_ = false;
   int idle_factor_ = 0;  ///< The scrubber sleeps this many times as long as it works.
   std::int64_t period_s_ = 0;

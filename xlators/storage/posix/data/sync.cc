@@ -211,6 +211,14 @@ void Posix::sync_for_migrator(const Call& call, const FdPtr& fd) {
                  describe(synced.error()));
 }
 
+/// The file's writers receive a failure from their own next sync.
+void Posix::sync_suspect_file(const Gfid& gfid) {
+  const FdPtr fd = Fd::anonymous(inodes().intern(gfid, S_IFREG), O_RDWR);
+  if (const Result<Fsync::Reply> synced = sync_file(Call{}, fd, true); !synced)
+    log_.warning("cannot sync <gfid:{}> after a checksum mismatch: {}", gfid.text(),
+                 describe(synced.error()));
+}
+
 Result<Ipc::Reply> Posix::serve_lost_writes(const Call& call, const Ipc& op) {
   const Gfid gfid = lost_writes::file_in(op);
   if (op.op == lost_writes::make_final_ipc) {

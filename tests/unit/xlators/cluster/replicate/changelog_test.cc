@@ -397,5 +397,16 @@ TEST(Unverified, AReplicaWithANameIsBetterThanADeletedOne) {
     EXPECT_EQ(judge_unverified(seen, all, {}, type).distrusted, all - ChildSet::of(1));
 }
 
+TEST(Unverified, AReplicaWithoutBadBlocksIsBetterThanALongerOne) {
+  ReplicaStates seen(2);
+  for (auto& replica : seen)
+    replica = {.stat = {.size = 2},
+               .brick = {.kind = BrickState::Kind::lost_power, .checkpoint_s = 100}};
+  seen[0]->has_bad_blocks = true;
+  seen[1]->stat.size = 1;
+  EXPECT_EQ(judge_unverified(seen, ChildSet::first_of(2), {}, ChangeType::data).distrusted,
+            ChildSet::of(0));
+}
+
 }  // namespace
 }  // namespace ashlar::replicate

@@ -629,6 +629,8 @@ TEST_F(PosixFaultTest, FdatasyncCoversChangedXattrs) {
     };
     EXPECT_TRUE(is_full_sync()) << "the gfid and the handle are new";
     write(fd, "data");
+    EXPECT_TRUE(is_full_sync()) << "the checksums' xattr has a new length";
+    write(fd, "more");
     EXPECT_FALSE(is_full_sync());
     must(Fxattrop{.fd = fd, .flags = XattropFlags::add32, .dict = with(blame, {0, 0, 0, 1})});
     EXPECT_TRUE(is_full_sync());
