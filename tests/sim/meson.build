@@ -48,10 +48,10 @@ test('cluster-sim-two-replicas', cluster_sim, timeout: 300,
     '--expect', 'lead: a brick without the lead has its partner blame itself',
     '--expect', 'lead: a waiting brick refuses to serve alone', '--expect', 'replicate: a client releases the lead of a brick'])
 test('cluster-sim-late-write', cluster_sim, timeout: 300,
-  args: ['--volume', 'replica2', '--seeds', '2624-2624',
+  args: ['--volume', 'replica2', '--seeds', '51-51',
     '--expect', 'client: a request that has outlasted its connection is not sent again'])
 test('cluster-sim-old-refusal', cluster_sim, timeout: 300,
-  args: ['--volume', 'replica2', '--seeds', '4998-4998', '--expect', 'a client gets a vote that was refused earlier'])
+  args: ['--volume', 'replica2', '--seeds', '7-7', '--expect', 'a client gets a vote that was refused earlier'])
 test('cluster-sim-addresses', cluster_sim, suite: 'long', timeout: 300,
   args: ['--volume', 'disperse3,addresses', '--seeds', '1-2', '--expect', 'a brick refuses a connection that is meant for another'])
 test('cluster-sim-reverts', cluster_sim, timeout: 300,

@@ -392,6 +392,35 @@ class ModelHistory {
     nursery.join();
   }
 
+  /// The brick stalls. Its partner reaches neither it nor a witness, and so refuses the lead.
+  void refuse_the_lead(std::size_t stalled) {
+    ++cluster_.fault_phases;
+    cluster_.may_be_behind = true;
+    cluster_.lock_model.expect_losses();
+    trace_.add(Trace::fault, "* brick {} stalls while its partner can get no vote", stalled);
+    std::vector<std::string> links = Witnesses::links_of(1 - stalled);
+    links.append_range(std::array{Cluster::link_to_partner(0), Cluster::link_to_partner(1)});
+    links.append_range(Witnesses::links_of(stalled));
+    for (const std::string& link : links) cluster_.part(link, true);
+    cluster_.begin_lag(stalled, Cluster::Lag::frozen);
+    Nursery nursery;
+    nursery.spawn([&] {
+      this_fiber::sleep_for(15s);
+      cluster_.end_lag(stalled, Cluster::Lag::frozen);
+      this_fiber::sleep_for(1min);
+      for (const std::string& link : links) cluster_.reunite(link);
+    });
+    for (std::size_t number = 0; number < Cluster::clients; ++number)
+      nursery.spawn([this, number] {
+        const Using client(cluster_.client(number));
+        Session session(cluster_, *client, 100 + number, true);
+        if (!session.send(Setattr{.loc = Loc::of(session.root())}))
+          trace_.wrong("a client does not wait for a stalled brick that it needs");
+      });
+    nursery.join();
+    if (!settle(cluster_)) trace_.wrong("recovery does not finish");
+  }
+
   /// One brick of each group falls silent or stalls, and no call may take more than 8 seconds.
   void lag_for_long() {
     const auto kind = static_cast<Cluster::Lag>(draw(Cluster::kinds_of_lag));
@@ -399,6 +428,7 @@ class ModelHistory {
     const std::size_t member = draw(shape_.replica);
     for (const std::size_t group : cluster_.volume().groups())
       lagging.push_back(group * shape_.replica + member);
+    if (shape_.has_lead() && lagging.size() == 1 && draw(2) == 0) refuse_the_lead(member);
     reached("applications work while a brick lags");
     cluster_.call_time_max = 8s;
     work_through([&] {
