@@ -93,7 +93,7 @@ class _Contender:
         raise AssertionError(f"the heal of {self.name} does not finish")
 
 
-def _for_all(action: Callable[[Any], None], items: list[Any]) -> None:
+def _for_all(action: Callable[[Any], object], items: list[Any]) -> None:
     with ThreadPoolExecutor(len(items)) as pool:
         list(pool.map(action, items))
 

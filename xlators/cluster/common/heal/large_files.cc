@@ -16,6 +16,7 @@ namespace ashlar::cluster {
 
 std::vector<HealEstimate> LargeFiles::estimates() const {
   std::vector<HealEstimate> all;
+  all.reserve(waiting_.size() + running_.size());
   for (const auto& [rank, file] : waiting_) all.push_back(file.estimate);
   for (const auto& [gfid, heal] : running_) all.push_back(heal.estimate);
   return all;

@@ -11,8 +11,8 @@
 
 namespace ashlar::disperse {
 
-/// The survey need not ask the bricks whether each change had a record. One without a record matters
-/// only if it has reached some members and not others, and the lookups show that.
+/// The survey need not ask the bricks whether each change had a record. One without a record
+/// matters only if it has reached some members and not others, and the lookups show that.
 NameState Healer::survey_name(const HeldLock& held, const Answers<Lookup>& answers,
                               bool may_recover) const {
   const ChildSet members = group_.prefer_verified(held.members());
