@@ -92,9 +92,11 @@ class HealWork {
 
   /// A heal asks this between its steps, and ends if it is true. Heals must not be canceled within
   /// a step: a write that is abandoned could reach its brick after the unlock.
-  bool is_stopping() const { return this_fiber::stopping() || (owner && owner->is_closing()); }
+  bool is_stopping() const {
+    return this_fiber::stopping() || (lifetime && lifetime->is_closing());
+  }
 
-  const Nursery* owner = nullptr;  ///< That of the translator. HealDaemon sets it, in clients too.
+  const Nursery* lifetime = nullptr;  ///< The translator's. HealDaemon sets it, in clients too.
   /// A heal calls this between its steps, while it holds no lock that clients need, with the number
   /// of bytes that it has dealt with since the last call. The daemon sets it. May suspend.
   std::function<void(const Inode&, std::uint64_t bytes)> between_steps = [](const Inode&,
@@ -121,7 +123,7 @@ class HealDaemon {
  public:
   HealDaemon(ChildGroup& group, HealWork& work, Nursery& nursery)
       : group_(group), work_(work), nursery_(nursery) {
-    work.owner = &nursery;
+    work.lifetime = &nursery;
   }
 
   struct Counts {
