@@ -215,11 +215,10 @@ class Surveyor {
     // If the object was not deleted, its directory shows that the others lack it.
     if (!is_anywhere) return true;
     survey.has_fault_mark = survey.has_fault_mark || has_fault_mark;
-    // Two replicas can repair each other's unreadable sectors.
-    const std::size_t needed = is_dispersed() ? geometry_.data_bricks() : has_fault_mark ? 2 : 1;
+    const std::size_t needed = is_dispersed() ? geometry_.data_bricks() : 1;
     bool are_enough = true;
     for (const Behind& behind : find_behind(first, latest)) {
-      std::size_t good = 0;
+      std::size_t current = 0, good = 0;
       for (std::size_t i = 0; i < behind.size(); ++i) {
         SurveyedCopy& copy = survey.copies[i];
         const bool is_stale = behind[i] || being_filled_.contains(i);
@@ -228,11 +227,13 @@ class Surveyor {
         copy.has_damage = copy.has_damage || is_damaged;
         if (is_stale && is_read(i)) name_object(gfid, awaiting_heal_, survey.awaiting_heal);
         const bool has_it = !latest[i].empty() || (is_dispersed() && is_read(i));
-        if (has_it && !is_stale && !is_damaged && !copy.is_leaving && !copy.is_arbiter &&
-            !copy.is_unverified)
-          ++good;
+        if (!has_it || is_stale || copy.is_leaving || copy.is_arbiter || copy.is_unverified)
+          continue;
+        ++current;
+        if (!is_damaged) ++good;
       }
-      are_enough = are_enough && good >= needed;
+      // The mark names no replica. Two of them can repair each other's unreadable sectors.
+      are_enough = are_enough && good >= needed && (!has_fault_mark || current >= 2);
     }
     return are_enough;
   }

@@ -153,6 +153,26 @@ def a_corrupted_file_is_no_good_copy(box, kind):
     wait_for("the repair", lambda: node.gluster(*replace_words(volume), check=False).returncode == 0, poll_s=1)
 
 
+def test_damage_that_a_reader_has_met_needs_only_one_intact_replica(box):
+    node = box.node()
+    volume = create(node, "replica3")
+    data = os.urandom(1 << 20)
+    mount = node.mount(node, "vol")
+    names = [f"file{number}" for number in range(12)]  # so that each brick serves some
+    for name in names:
+        (mount / name).write_bytes(data)
+    mount.unmount()
+    heal(volume)
+    node.gluster("volume", "heal", "vol", "disable")
+    volume.set("cluster.choose-local", "off")
+    for name in names:
+        bitrot.flip(volume.bricks[1] / name, 100_000)
+    mount = node.mount(node, "vol")
+    assert all((mount / name).read_bytes() == data for name in names)
+    assert bitrot.total(volume, "errorCount") > 0
+    node.gluster(*replace_words(volume))
+
+
 @timeout(180)
 def test_a_full_brick_does_not_count_for_the_quorum(box):
     first, second, _ = nodes = make_pool(box, 3)
