@@ -84,7 +84,7 @@ Errno Checksums::check_length(const Gfid& gfid, const Node& node, struct stat& s
   const std::shared_ptr<FileChecksums> cached = find_locked(gfid, st.st_ino);
   lock.unlock();
   if (cached && cached->is_known_to_have(size)) return Errno::ok;
-  const Result<bool> is_right = FileChecksums::xattr_allows(epochs_, node, size);
+  const Result<bool> is_right = FileChecksums::xattr_allows(*this, node, size);
   if (is_right.value_or(false)) return Errno::ok;
   Node opened = node.borrow();
   struct stat now{};

@@ -130,7 +130,7 @@ class FileChecksums {
   /// Whether the cached record has nothing against this size. Never waits.
   bool is_known_to_have(std::uint64_t size);
   /// The same for the record in the xattr. cost  1 syscall
-  static Result<bool> xattr_allows(const Epochs& epochs, const Node& node, std::uint64_t size);
+  static Result<bool> xattr_allows(Checksums& checksums, const Node& node, std::uint64_t size);
   /// See Checksums::check_length. `node` is open. Reads its attributes into `st`.
   Errno restore_length(const Node& node, struct stat& st);
   /// Records the present length, if the checksums were written without one.

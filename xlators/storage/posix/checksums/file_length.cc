@@ -45,15 +45,17 @@ void allocate_lost_blocks(const Node& node, const std::vector<bitrot::Blocks>& l
 
 /// A power loss can undo the growth of a file and keep the record of it. The opposite leaves only
 /// bytes that no sync has covered, and these cannot be told from bytes that a fault has added.
-bool allows_in_doubt(const Epochs& epochs, const ChecksumRecord& record, std::uint64_t size) {
-  return !epochs.is_of_generation(record.stamp) || !record.has_surplus(size);
+/// That needs an ordered journal: ZFS can keep a synced append without its xattr.
+bool allows_in_doubt(Checksums& checksums, const ChecksumRecord& record, std::uint64_t size) {
+  return !checksums.brick().file_system().has_ordered_journal ||
+         !checksums.epochs().is_of_generation(record.stamp) || !record.has_surplus(size);
 }
 
 }  // namespace
 
 bool FileChecksums::allows(std::uint64_t size) const {
   if (!is_loaded_) return false;
-  if (covered_blocks() != Blocks::infinity) return allows_in_doubt(owner_.epochs(), record_, size);
+  if (covered_blocks() != Blocks::infinity) return allows_in_doubt(owner_, record_, size);
   return record_.length_plus_one == 0 ? is_end_checked_ : record_.length_plus_one == size + 1;
 }
 
@@ -62,10 +64,10 @@ bool FileChecksums::is_known_to_have(std::uint64_t size) {
   return lock.owns_lock() && allows(size);
 }
 
-Result<bool> FileChecksums::xattr_allows(const Epochs& epochs, const Node& node,
+Result<bool> FileChecksums::xattr_allows(Checksums& checksums, const Node& node,
                                          std::uint64_t size) {
   TRY(const Record record, read_record(node));
-  if (!epochs.is_valid(record.stamp)) return allows_in_doubt(epochs, record, size);
+  if (!checksums.epochs().is_valid(record.stamp)) return allows_in_doubt(checksums, record, size);
   return record.length_plus_one == size + 1 || record.renewed_up_to != 0;
 }
 
